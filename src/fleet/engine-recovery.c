@@ -1,6 +1,7 @@
 /*
- * The leader's part of recovery by itself. For each guarded group whose home has no registration, it orders the same
- * transfer as "faering volume recover" when the time has come. Until then it notes in the store what the group waits for.
+ * The leader's part of recovery by itself. For each guarded group whose home has no registration, or cannot read its data,
+ * it orders the same transfer as "faering volume recover" when the time has come. Until then it notes in the store what
+ * the group waits for.
  */
 #include <errno.h>
 
@@ -26,11 +27,12 @@ static uint64_t wall_msec_at(const Engine *engine, Usec at) {
         return ((Usec)recorder_time(engine->registry) + at - engine->now) / USEC_PER_MSEC;
 }
 
-/* NULL: the home has a registration, or the volume has no home. */
-static const Absence *find_absence(const Engine *engine, const char *name) {
+/* A quick test that spares most volumes the search for their group. */
+static bool may_be_absent(const Engine *engine, const char *name) {
         const RegistryVolume *volume = registry_volume(engine->registry, name);
 
-        return volume ? map_get(&engine->absences.all, slice_from(volume->record.machine)) : NULL;
+        return volume && (engine->absences.unreadable.length > 0 ||
+                          map_get(&engine->absences.all, slice_from(volume->record.machine)));
 }
 
 /* Finds the copy to recover from now. -EAGAIN with `wait`. */
@@ -51,6 +53,8 @@ static int judge_group(const Engine *engine, const Picture *picture, const CopyG
 
         if (r < 0)
                 return r;
+        if (absence->volume && !illness_moves_work(&registry_machine(registry, absence->machine)->illness))
+                return error_set(&wait->why, -EAGAIN, "%s only reports its illness", absence->machine);
         fence = registry_fence(registry, registry_volume(registry, group->volumes.items[0]));
         terms.ttl = fence->ttl_sec * USEC_PER_SEC;
         terms.is_clean = fence->is_leaving || registry_machine(registry, absence->machine)->rebooting;
@@ -63,20 +67,22 @@ static int judge_group(const Engine *engine, const Picture *picture, const CopyG
 
 int engine_check_recovery(const Engine *engine, const Picture *picture, const Transfer *transfer, Error *why) {
         const char *name = json_object_iter_key(json_object_iter(transfer->volumes));
-        const Absence *absence = find_absence(engine, name);
         _cleanup_copy_group_ CopyGroup group = {0};
         const RegistryNote *copy = NULL;
+        const Absence *absence;
         Wait wait = {0};
         int r;
 
         if (!transfer_is_automatic(transfer) || transfer->step >= STEP_SWITCHING)
                 return 0;
-        if (!absence)
-                return error_set(why, -ECANCELED, "its machine has come back in time, so nothing is lost");
-        if (transfer->step != STEP_QUEUED && transfer->step != STEP_STOPPING)
-                return 0;
         if (copy_group_of(picture, name, &group) < 0)
                 return -ENOMEM;
+        absence = absences_find(&engine->absences, engine->registry, &group);
+        if (!absence)
+                return error_set(why, -ECANCELED, "its %s has come back in time, so nothing is lost",
+                                 transfer->is_for_illness ? "disk" : "machine");
+        if (transfer->step != STEP_QUEUED && transfer->step != STEP_STOPPING)
+                return 0;
         /* The order may be an earlier leader's, and may have reached the store late. */
         r = judge_group(engine, picture, &group, absence, &copy, &wait);
         if (r == -ENOMEM)
@@ -149,6 +155,7 @@ static int order_recovery(Engine *engine, const Picture *picture, const CopyGrou
                         (void)json_object_del(transfer.volumes, name);
         }
         transfer.from = copy->machine; /* another machine may claim a copy with the same ID */
+        transfer.is_for_illness = absence->volume;
         transfer.lost_from = (uint64_t)copy->manifest.at / USEC_PER_MSEC;
         transfer.lost_until = max_of(wall_msec_at(engine, absence->since), transfer.lost_from + 1);
         return engine_count_write(engine, registry_put_transfer(engine->registry, &transfer, engine_step_done, engine));
@@ -158,7 +165,7 @@ static int order_recovery(Engine *engine, const Picture *picture, const CopyGrou
 static int note_wait(Engine *engine, const CopyGroup *group, const char *home, const Wait *wait) {
         const json_int_t due = wait->until > 0 ? (json_int_t)wall_msec_at(engine, wait->until) : 0;
         json_auto_t *note = json_pack("{s:I, s:s}", "dueMsec", due, "why", wait->why.text);
-        _cleanup_free_ char *name = registry_group_key(RECOVERY_NOTE, group);
+        _cleanup_free_ char *name = registry_group_key(REGISTRY_JOB_RECOVERY, group);
         const RegistryNote *told = name ? registry_note(registry_jobs(engine->registry), home, name) : NULL;
 
         if (wait->until > 0)
@@ -174,16 +181,17 @@ static int note_wait(Engine *engine, const CopyGroup *group, const char *home, c
 
 /* The first volume of a group speaks for it. */
 static int tend_volume(Engine *engine, const Picture *picture, const char *name) {
-        const Absence *absence = find_absence(engine, name);
         _cleanup_copy_group_ CopyGroup group = {0};
+        const Absence *absence;
         Wait wait = {0};
         int r;
 
-        if (!absence || is_being_recovered(engine->registry, name))
+        if (!may_be_absent(engine, name) || is_being_recovered(engine->registry, name))
                 return 0;
         if (copy_group_of(picture, name, &group) < 0)
                 return -ENOMEM;
-        if (group.recover_after == 0 || !str_equals(group.volumes.items[0], name))
+        absence = absences_find(&engine->absences, engine->registry, &group);
+        if (!absence || group.recover_after == 0 || !str_equals(group.volumes.items[0], name))
                 return 0;
         r = order_recovery(engine, picture, &group, absence, &wait);
         if (r >= 0 || r == -ENOMEM)

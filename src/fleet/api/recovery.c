@@ -6,6 +6,7 @@
 #include "fleet/api/volume-waits.h"
 #include "fleet/recovery/choice.h"
 #include "fleet/recovery/story.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/recorder.h"
 
 int fleet_admit_guarded(const Registry *registry, const char *unit, Error *error) {
@@ -45,7 +46,8 @@ static void write_note(JsonWriter *json, const json_t *note) {
 static int write_outlook(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                          const RegistryVolume *volume) {
         const RegistryMachine *home = registry_machine(registry, volume->record.machine);
-        _cleanup_free_ char *name = registry_group_key(RECOVERY_NOTE, group);
+        const bool is_unreadable = registry_group_harm(registry, group) == VOLUME_HARM_UNREADABLE;
+        _cleanup_free_ char *name = registry_group_key(REGISTRY_JOB_RECOVERY, group);
         const RegistryNote *copy = NULL, *note = NULL;
         Error why = ERROR_NONE;
         const int r = recovery_choose(registry, picture, group, &copy, &why);
@@ -53,7 +55,7 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
 
         if (r == -ENOMEM || !name)
                 return -ENOMEM;
-        if (home && !home->has_key)
+        if (home && (!home->has_key || is_unreadable))
                 note = registry_note(registry_jobs(registry), home->id, name);
         json_field_object(json, "recovery");
         json_field_u64(json, "afterSec", recovery_seconds(registry, group));
@@ -66,7 +68,7 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
         else if (r < 0)
                 write_state(json, "held", why.text);
         else
-                write_state(json, home && home->present ? "ready" : "waiting", "");
+                write_state(json, home && home->present && !is_unreadable ? "ready" : "waiting", "");
         json_end_object(json);
         return 0;
 }

@@ -4,6 +4,7 @@
  */
 #include "fleet/recovery/absence.h"
 
+#include "fleet/registry/illness.h"
 #include "fleet/registry/runs.h"
 
 /* Packets that have passed the fence in its last moment arrive within this time. */
@@ -13,15 +14,22 @@
 #define AFTER_OUTAGE (3 * USEC_PER_SEC)
 
 static void absence_free(Absence *absence) {
-        if (absence)
-                free(absence->machine);
+        if (!absence)
+                return;
+        free(absence->machine);
+        free(absence->volume);
         free(absence);
 }
 
-void absences_deinit(Absences *absences) {
-        map_foreach (&absences->all, entry)
+static void clear(Map *absences) {
+        map_foreach (absences, entry)
                 absence_free(entry->value);
-        map_deinit(&absences->all);
+        map_deinit(absences);
+}
+
+void absences_deinit(Absences *absences) {
+        clear(&absences->all);
+        clear(&absences->unreadable);
 }
 
 static void begin_absence(Absences *absences, const RegistryMachine *machine, Usec now) {
@@ -29,9 +37,44 @@ static void begin_absence(Absences *absences, const RegistryMachine *machine, Us
 
         if (!absence)
                 return;
-        *absence = (Absence){strdup(machine->id), machine->registered, now, now, machine->signed_off};
+        *absence = (Absence){strdup(machine->id), NULL, machine->registered, now, now, machine->signed_off};
         if (!absence->machine || map_put(&absences->all, slice_from(absence->machine), absence, NULL) < 0)
                 absence_free(absence);
+}
+
+static Absence *make_unreadable(const Registry *registry, const RegistryVolume *volume, Usec now) {
+        const RegistryMachine *home = registry_machine(registry, volume->record.machine);
+        const RegistryReport *told = map_get(&home->reports, slice_from(volume->name));
+        Absence *absence = calloc(1, sizeof(*absence));
+
+        if (!absence)
+                return NULL;
+        *absence = (Absence){strdup(home->id), strdup(volume->name), told->index, now, now, false};
+        if (absence->machine && absence->volume)
+                return absence;
+        absence_free(absence);
+        return NULL;
+}
+
+static void follow_volumes(Absences *absences, const Registry *registry, Usec now) {
+        Map next = {0};
+
+        map_foreach (registry_volumes(registry), entry) {
+                const RegistryVolume *volume = entry->value;
+                Absence *absence;
+
+                if (registry_volume_harm(registry, volume) != VOLUME_HARM_UNREADABLE)
+                        continue;
+                absence = map_get(&absences->unreadable, slice_from(volume->name));
+                if (absence && str_equals(absence->machine, volume->record.machine))
+                        (void)map_remove(&absences->unreadable, slice_from(volume->name));
+                else
+                        absence = make_unreadable(registry, volume, now);
+                if (absence && map_put(&next, slice_from(absence->volume), absence, NULL) < 0)
+                        absence_free(absence);
+        }
+        clear(&absences->unreadable);
+        absences->unreadable = next;
 }
 
 void absences_follow(Absences *absences, const Registry *registry, Usec now) {
@@ -40,6 +83,11 @@ void absences_follow(Absences *absences, const Registry *registry, Usec now) {
         if (!registry_is_loaded(registry))
                 return;
         absences->loads = registry_loads(registry);
+        if (was_read_anew) /* the data may have been readable in between */
+                clear(&absences->unreadable);
+        if (was_read_anew || absences->volume_changes != registry_volume_changes(registry))
+                follow_volumes(absences, registry, now);
+        absences->volume_changes = registry_volume_changes(registry);
         map_foreach (registry_machines(registry), entry) {
                 const RegistryMachine *machine = entry->value;
                 const Slice id = slice_from(machine->id);
@@ -58,6 +106,21 @@ void absences_follow(Absences *absences, const Registry *registry, Usec now) {
         }
 }
 
+const Absence *absences_find(const Absences *absences, const Registry *registry, const CopyGroup *group) {
+        const RegistryVolume *first = registry_volume(registry, group->volumes.items[0]);
+        const Absence *found = first ? map_get(&absences->all, slice_from(first->record.machine)) : NULL;
+
+        if (found)
+                return found;
+        for (size_t i = 0; i < group->volumes.length; i++) {
+                const Absence *absence = map_get(&absences->unreadable, slice_from(group->volumes.items[i]));
+
+                if (absence && (!found || absence->since < found->since))
+                        found = absence;
+        }
+        return found;
+}
+
 /* What this daemon's clock must show for `time` to have passed on any other. */
 static Usec stretch(Usec time, unsigned drift) {
         return time + time / 1000 * drift;
@@ -69,6 +132,8 @@ RecoveryDue absence_due(const Absence *absence, const RecoveryTerms *terms) {
         const RecoveryDue usual = {absence->since + stretch(rest, terms->drift), PATIENCE_NONE};
         const Usec patient = max_of(absence->since, terms->regained) + stretch(RECOVERY_PATIENCE, terms->drift);
 
+        if (absence->volume) /* its machine has spoken, and so needs no time to come back */
+                return (RecoveryDue){absence->since + stretch(terms->after, terms->drift), PATIENCE_NONE};
         if (patient <= usual.at)
                 return usual;
         if (is_clean)

@@ -1,16 +1,18 @@
 #pragma once
 /*
  * For how long each machine has been without a registration, and when its data may be recovered. Every daemon keeps
- * this, since any may lead next. A daemon that was not there to see a machine go assumes a power cut of all. Pure.
+ * this, since any may lead next. Data that its home cannot read counts as absent, too. A daemon that was not there to see a machine go assumes a power cut of all. Pure.
  */
 #include "fleet/registry/volumes.h"
+#include "fleet/schedule/copy-group.h"
 
 /* What a home gets after a clean shutdown or a lost majority. */
 #define RECOVERY_PATIENCE (USEC_PER_SEC * 15 * 60)
 
 typedef struct Absence {
         char *machine;
-        uint64_t registered; /* the index of the registration that has ended */
+        char *volume;        /* NULL: the machine is away. Otherwise it runs, and cannot read this one */
+        uint64_t registered; /* the index of the registration that has ended, or of the first such report */
         Usec first_seen;
         Usec since; /* the same, or when the mirror was last read anew: the machine may have been back unnoticed */
         bool signed_off;
@@ -18,14 +20,18 @@ typedef struct Absence {
 
 /* Zeroed is empty. */
 typedef struct Absences {
-        Map all; /* machine ID → Absence */
-        uint64_t loads;
+        Map all;        /* machine ID → Absence */
+        Map unreadable; /* a volume's name → Absence */
+        uint64_t loads, volume_changes;
 } Absences;
 
 void absences_deinit(Absences *absences);
 
 /* Call it after each change of the mirror. Without memory a machine is missing, and is not recovered. */
 void absences_follow(Absences *absences, const Registry *registry, Usec now);
+
+/* The absence of the group's home, or else the longest of one of its volumes. NULL: there is none. */
+const Absence *absences_find(const Absences *absences, const Registry *registry, const CopyGroup *group);
 
 typedef struct RecoveryTerms {
         Usec after;    /* RecoverAfter= */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fleet/registry/illness.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/schedule.h"
 #include "fleet/unit/application-keys.h"
@@ -102,6 +103,9 @@ static int check_holder(const Registry *registry, const Picture *picture, const 
 
         if (!holder || !holder->present)
                 return error_set(why, -EAGAIN, "the current copy is on %s, which is away", copy->machine);
+        if (illness_has_broken(registry_illness(holder), DISK_SYSTEM | DISK_VOLUMES))
+                return error_set(why, -EAGAIN, "the current copy is on %s, which %s", holder->id,
+                                 illness_phrase(registry_illness(holder)->ill));
         if (!string_list_contains(&registry_roles(registry)->trusted, holder->id) &&
             (group->to.length == 0 || !machine_names_admit(&group->to, registry_hostname(registry, holder))))
                 return error_set(why, -EAGAIN,

@@ -2,18 +2,33 @@
  * Why two generations never answer at once. A lease ends before the registration that it comes from. The leader first
  * holds all volumes of the group, and goes on only if it then sees the home without a registration. Each later
  * registration has a higher index than the holds, and no lease comes from it before the mirror has reached that index.
+ * If the home runs, the leader waits for its answer to the holds. It answers only when its leases have ended, and takes no
+ * further ones under the hold of a recovery.
  */
 #include "fleet/recovery/lease.h"
 
 #include "fleet/copy/keep.h"
 #include "fleet/recovery/choice.h"
 
+bool lease_is_being_recovered(const Registry *registry, const RegistryVolume *volume) {
+        if (volume->record.state != VOLUME_HELD)
+                return false;
+        map_foreach (registry_transfers(registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (transfer->json && transfer->kind == TRANSFER_RECOVER && transfer->step != STEP_QUEUED &&
+                    transfer_is_under_way(transfer) && json_object_get(transfer->volumes, volume->name))
+                        return true;
+        }
+        return false;
+}
+
 /*
  * Units may finish their work under a hold that is younger than the registration, as in a move. The leader has seen
  * that registration, and waits for this machine's answer.
  */
-static bool is_taken_from(const RegistryMachine *self, const RegistryVolume *volume) {
-        return !str_equals(volume->record.machine, self->id) ||
+static bool is_taken_from(const Registry *registry, const RegistryMachine *self, const RegistryVolume *volume) {
+        return !str_equals(volume->record.machine, self->id) || lease_is_being_recovered(registry, volume) ||
                (volume->record.state == VOLUME_HELD && volume->index < self->registered);
 }
 
@@ -21,7 +36,8 @@ static bool is_home_of(const Registry *registry, const RegistryMachine *self, co
         const RegistryVolume *volume = registry_volume(registry, name);
         const RegistryReport *told = map_get(&self->reports, slice_from(name));
 
-        return volume && told && !is_taken_from(self, volume) && told->report.found.mark == volume->record.generation &&
+        return volume && told && !is_taken_from(registry, self, volume) &&
+               told->report.found.mark == volume->record.generation &&
                str_equals(volume->record.epoch, registry_epoch(registry));
 }
 
@@ -34,7 +50,7 @@ static LeaseVerdict judge_companion(const LeaseCase *known, const RegistryMachin
         for (size_t i = 0; i < group.volumes.length; i++) {
                 const RegistryVolume *volume = registry_volume(known->registry, group.volumes.items[i]);
 
-                if (volume && is_taken_from(self, volume))
+                if (volume && is_taken_from(known->registry, self, volume))
                         return LEASE_REVOKE;
         }
         return LEASE_RENEW;

@@ -28,6 +28,9 @@ typedef struct LeaseCase {
 
 LeaseVerdict lease_judge(const LeaseCase *known);
 
+/* Whether a recovery holds the volume. Its old home then takes no lease for it, whatever its registration. */
+bool lease_is_being_recovered(const Registry *registry, const RegistryVolume *volume);
+
 /*
  * Fills in what the mirror says for the report on a volume of the group: `is_proven` and `copy_rank`.
  * `now` is the home's wall clock, which has also dated the copies.

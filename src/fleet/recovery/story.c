@@ -2,6 +2,7 @@
 #include "fleet/recovery/story.h"
 
 #include "base/time-text.h"
+#include "fleet/registry/illness.h"
 
 const RegistryTransfer *recovery_find_latest(const Registry *registry, const char *volume) {
         const RegistryTransfer *latest = NULL;
@@ -29,6 +30,11 @@ static void describe_named_volumes(const Registry *registry, const Transfer *tra
         if (registry_note(registry_copies(registry), former->id, copy))
                 (void)buffer_printf(text, "The old data stays on %s, which has set it aside as the copy %s", former->id,
                                     copy);
+        else if (!transfer_has_ended(transfer) &&
+                 illness_has_broken(registry_illness(former), DISK_SYSTEM | DISK_VOLUMES))
+                (void)buffer_printf(text,
+                                    "The old data stays on %s, which keeps it as the copy %s if its disk works again",
+                                    former->id, copy);
         else if (!transfer_has_ended(transfer) && former->present)
                 (void)buffer_printf(text, "The old data stays on %s, which is setting it aside as the copy %s",
                                     former->id, copy);
@@ -52,7 +58,9 @@ char *recovery_describe(const Registry *registry, const Transfer *transfer) {
                 has_paths |= volume_is_path(name);
                 has_named |= !volume_is_path(name);
         }
-        (void)buffer_printf(&text, "%s was lost. What was written from %s to %s UTC is missing. ", former,
+        (void)buffer_printf(&text, "%s%s %s. What was written from %s to %s UTC is missing. ",
+                            transfer->is_for_illness ? "the disk of " : "", former,
+                            transfer->is_for_illness ? "has failed" : "was lost",
                             format_moment(transfer->lost_from).text, format_moment(transfer->lost_until + 999).text);
         if (registry && (!machine || !machine->listed)) {
                 (void)buffer_printf(&text, "The cluster no longer has the old data, because %s was removed", former);

@@ -2,9 +2,6 @@
 /* What people are told of a recovery by itself: the leader's note while it waits, and the message afterwards. Pure. */
 #include "fleet/registry/copies.h"
 
-/* The kind of the leader's note among the jobs of the lost home, which removes it when it returns. */
-#define RECOVERY_NOTE "recovery"
-
 /* The latest recovery by itself that the store has of the volume, whatever became of it. NULL: there is none. */
 const RegistryTransfer *recovery_find_latest(const Registry *registry, const char *volume);
 

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "fleet/copy/keep.h"
+#include "fleet/registry/illness.h"
 #include "fleet/unit/application-keys.h"
 
 enum { CLOCK_SKEW_SEC = 60 };
@@ -41,7 +42,7 @@ static bool is_unfit(const JobView *view, const CopyGroup *group, const Registry
 
         if (group->recover_after == 0)
                 return !has_copy && (is_home || !copy_group_could_run(view->picture, group, machine->id));
-        return machine->record.applications < APPLICATIONS_RECOVER || is_home ||
+        return machine->record.applications < APPLICATIONS_RECOVER || is_home || registry_illness(machine)->ill ||
                copy_group_find_misfit(view->picture, group, machine->id, &why) != 0;
 }
 
@@ -101,7 +102,7 @@ static int explain_holders(const JobView *view, const CopyGroup *group, const ch
         const char *why = *chosen ? "the machine that is to get the data is away, or runs an older release"
                           : group->to.length > 0
                                   ? "the machines that CopyTo= names are away, run an older release, or do not exist"
-                                  : "all other machines are away, cordoned, or run an older release";
+                                  : "all other machines are away, ill, cordoned, or run an older release";
         _cleanup_buffer_ Buffer named = BUFFER_INIT;
         const char *more = "";
 
@@ -183,7 +184,7 @@ bool job_group_is_here(const JobView *view, const CopyGroup *group) {
 static bool belongs_on_home(const JobView *view, const CopyGroup *group, const RegistryMachine *home) {
         CopyCandidate candidate = registry_copy_candidate(view->registry, group, home->id, home);
 
-        candidate.is_away = false;
+        candidate.is_away = candidate.has_broken_disk = false;
         return copy_find_obstacle(&candidate) == COPY_OBSTACLE_NONE;
 }
 
@@ -224,7 +225,7 @@ Usec job_time_to_copy(const JobView *view, const CopyGroup *group, bool only_pre
                 const RegistryNote *copy = entry->value;
 
                 if (counts_for(view, group, copy) &&
-                    (!only_present || registry_machine(view->registry, copy->machine)->present))
+                    (!only_present || registry_can_use_copies(registry_machine(view->registry, copy->machine))))
                         age = min_of(age, copy_age(&copy->manifest, view->now));
         }
         return group->every - age;
@@ -302,7 +303,8 @@ json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {
         const Transfer *transfer = &known->record;
 
         if (!transfer->json || !str_equals(transfer_worker(transfer), view->machine) ||
-            registry_transfer_case(view->registry, known, &facts) < 0 || !transfer_job_is_safe(&facts))
+            registry_transfer_case(view->registry, known, &facts) < 0 || !transfer_job_is_safe(&facts) ||
+            transfer_waits_for_disk(&facts))
                 return NULL;
         if (transfer->step == STEP_SENDING || transfer->step == STEP_FINISHING)
                 return sending_job(view, known);
@@ -353,7 +355,7 @@ static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy)
         const RegistryMachine *holder = best ? registry_machine(view->registry, best->machine) : NULL;
         const RegistryVolume *volume = registry_volume(view->registry, name);
 
-        return holder && holder->present && !str_equals(holder->id, view->machine) && volume &&
+        return registry_can_use_copies(holder) && !str_equals(holder->id, view->machine) && volume &&
                !str_equals(holder->id, volume->record.machine) && copy_rank(&best->manifest) > copy_rank(copy) &&
                copy_covers(&best->manifest, copy);
 }

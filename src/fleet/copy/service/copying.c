@@ -253,6 +253,18 @@ static void conclude_standby(Task *task, const char *problem) {
                 compose_report(task);
 }
 
+/* A job that sends a stored copy says nothing about the volumes. */
+static void tell_unreadable(const Task *task) {
+        const Copying *copying = task->copying;
+        const char *volume;
+        json_t *generation;
+
+        if (!copying->events->unreadable || *json_text(task->job, "copy"))
+                return;
+        json_object_foreach (json_object_get(task->job, "volumes"), volume, generation)
+                copying->events->unreadable(copying->userdata, volume);
+}
+
 /* The attempt has ended, and the round knows the time. */
 static void conclude(Task *task) {
         Copying *copying = task->copying;
@@ -269,6 +281,8 @@ static void conclude(Task *task) {
                 conclude_standby(task, problem);
                 return;
         }
+        if (*problem && json_flag(task->news, "unreadable"))
+                tell_unreadable(task);
         if (task->asked && !*problem)
                 task->state = JOB_DONE;
         else if (task->asked && !(json_flag(task->news, "temporary") && (task->persists || task->failures < TRIES_MAX)))
@@ -707,6 +721,26 @@ static bool publish(Copying *copying, const char *folder, const Map *notes, json
         return copying->writing == before;
 }
 
+/* While data cannot be read here, the leader notes among this machine's jobs when it will be recovered. */
+static int keep_recovery_notes(const Copying *copying, json_t *reports) {
+        const RegistryMachine *self = registry_machine(copying->registry, copying->machine);
+        bool has_unreadable = false;
+
+        map_foreach (&self->reports, entry)
+                has_unreadable |= ((const RegistryReport *)entry->value)->report.harm == VOLUME_HARM_UNREADABLE;
+        if (!has_unreadable)
+                return 0;
+        map_foreach (registry_jobs(copying->registry), entry) {
+                const RegistryNote *note = entry->value;
+
+                if (note->json && str_equals(note->machine, self->id) &&
+                    str_starts_with(note->name, REGISTRY_JOB_RECOVERY ":") &&
+                    json_object_set(reports, note->name, note->json) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 /* Copies come first, so that who hears of a job's end finds what it has made here. */
 static void publish_all(Copying *copying, json_t *copies) {
         json_auto_t *reports = json_object();
@@ -722,6 +756,8 @@ static void publish_all(Copying *copying, json_t *copies) {
                 if (task->wanted && task->report && json_object_set(reports, task->key, task->report) < 0)
                         return;
         }
+        if (keep_recovery_notes(copying, reports) < 0)
+                return;
         if (json_object_size(copying->book) > 0 && json_object_set(reports, PAUSE_BOOK_KEY, copying->book) < 0)
                 return;
         (void)publish(copying, REGISTRY_JOBS, registry_jobs(copying->registry), reports);

@@ -16,6 +16,8 @@ typedef struct CopyingEvents {
         void (*pauses)(void *userdata, const char *unit, bool paused);
         /* Whether units on this machine may still write to the volume. */
         bool (*is_in_use)(void *userdata, const char *volume);
+        /* May be NULL. The files of a volume on this machine could not be read. */
+        void (*unreadable)(void *userdata, const char *volume);
 } CopyingEvents;
 
 /* All is borrowed. `instance` is that of this machine's record. NULL without memory. */
