@@ -182,6 +182,8 @@ static json_t *draft_transfer(Registry *registry, const Transfer *transfer, Even
                 return recorder_draft(registry, EVENT_CLASS_FAILURES, event, "was not %s", participles[transfer->kind]);
         }
         event->action = transfer->kind == TRANSFER_REWIND ? "rolled-back" : participles[transfer->kind];
+        if (transfer->kind == TRANSFER_MOVE && transfer->is_for_illness)
+                event->reason = "its machine was ill";
         if (transfer->kind == TRANSFER_MOVE)
                 return recorder_draft(registry, EVENT_CLASS_CHANGES, event, "was moved from %s to %s", transfer->from,
                                       transfer->to);

@@ -37,6 +37,8 @@ struct Engine {
         bool lease_contested;  /* a request to seize it went unanswered */
         bool lease_asking;
         bool lease_shown;      /* the request under way can be seen in the mirror, and nothing was lost since */
+        Usec lease_free_since; /* since when this engine has left a free lease to the others; 0: it has not */
+        Usec lease_kept_until; /* it has taken the lease because nobody else did, and does not offer it again before */
         uint64_t lease_refused; /* index of the store when it last refused us */
 
         Usec sweep_next;       /* when to look for texts that no unit has */
@@ -66,6 +68,7 @@ struct Engine {
         uint64_t loads;          /* registry_loads() when it last looked */
         Usec trials_next;        /* when a trial, the proof of a move or a recovery has to be looked at; 0: none has */
         bool proving;            /* a move waits for the states of its units */
+        bool has_ill_machine;    /* as of the last pass: any state may then change a unit's fate */
         Absences absences;
         Usec regained;           /* see RecoveryTerms */
         EngineFigures figures;
@@ -119,6 +122,11 @@ bool engine_has_transfers(const Engine *engine);
 int engine_tend_recoveries(Engine *engine, const Picture *picture);
 /* -ECANCELED with `why`: the transfer is a recovery by itself that must not go on. -ENOMEM. */
 int engine_check_recovery(const Engine *engine, const Picture *picture, const Transfer *transfer, Error *why);
+
+/* engine-relief.c: takes work off ill machines. Appends to the plan. After engine_tend_runs(). -ENOMEM. */
+int engine_relieve(Engine *engine, Picture *picture);
+/* -ECANCELED with `why`: the transfer is such a move that has not stopped its units yet, and no longer helps. */
+int engine_check_relief(const Engine *engine, const Transfer *transfer, Error *why);
 
 /* engine-network.c: gives out blocks and the addresses of services. -ENOMEM. */
 int engine_tend_network(Engine *engine, const Picture *picture);

@@ -1,4 +1,4 @@
-/* Moves: one at a time, carried on by whoever leads. All that must be known is in the store (docs/decisions/fleet-moves.md). */
+/* Moves: one at a time, but for those of engine-relief.c. They are carried on by whoever leads. All that must be known is in the store (docs/decisions/fleet-moves.md). */
 #include <errno.h>
 
 #include "fleet/engine-internal.h"
@@ -97,8 +97,13 @@ static int follow_hand_over(Engine *engine, Picture *picture, PictureUnit *unit)
                 if (r < 0)
                         return r;
         }
-        if (how == ARRIVAL_PENDING && engine->now < engine->moving_until)
+        if (unit->arrival_due == 0) /* the units of an ill machine leave together, so each has a time of its own */
+                unit->arrival_due = engine->now + MOVE_SEC_MAX * USEC_PER_SEC;
+        if (how == ARRIVAL_PENDING && engine->now < unit->arrival_due) {
+                engine->moving_until = unit->arrival_due;
+                engine_look_again_at(engine, unit->arrival_due);
                 return 1;
+        }
         forget_moving(engine);
         if (how == ARRIVAL_THERE)
                 return finish(engine, picture, unit);

@@ -34,8 +34,10 @@ static void note_step(Engine *engine, const TransferCase *known, const Transfer 
 
 static int judge(Engine *engine, const Picture *picture, const TransferCase *known, Proof proof,
                  TransferAction *action) {
-        const int r = engine_check_recovery(engine, picture, known->transfer, &action->why);
+        int r = engine_check_recovery(engine, picture, known->transfer, &action->why);
 
+        if (r == 0)
+                r = engine_check_relief(engine, known->transfer, &action->why);
         if (r != -ECANCELED)
                 return r < 0 ? r : transfer_judge(known, proof, action);
         (void)transfer_cancel(known->transfer, &action->next, NULL); /* it is before the switch */

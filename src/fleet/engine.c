@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fleet/registry/illness.h"
 #include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "fleet/registry/volumes.h"
@@ -11,6 +12,10 @@
 enum {
         SWEEP_SEC = 2,
         WAIT_MSEC = 100,
+        UNFIT_WAITS_SEC = 5,    /* for another engine to take the lease */
+        UNFIT_KEEPS_SEC = 600,  /* if none has */
+        NEWCOMER_SEC = 60,      /* see engine_reluctance() */
+        NEWCOMER_WAITS_MSEC = 500,
         LEASE_CLAIMS = 2, /* few: an engine that gets no answers must not keep the lease from the others for ever */
 };
 
@@ -114,7 +119,8 @@ static bool lease_is_free(const Engine *engine) {
 }
 
 /* An older engine gives volumes no homes, and would move their units to machines where they can only wait. It would also
- * split groups, leave trials without a verdict, place units where their paths are missing, stop those with newer routes, and recover nothing. */
+ * split groups, leave trials without a verdict, place units where their paths are missing, stop those with newer routes, recover nothing,
+ * and leave work on ill machines. */
 static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
@@ -123,7 +129,7 @@ static bool lease_is_outdated(const Engine *engine) {
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
         if (machine->record.applications >= APPLICATIONS_ROLES)
-                return engine->cluster->picture.with_passthrough > 0;
+                return engine->cluster->picture.with_passthrough > 0 || registry_has_ill_machine(engine->registry);
         if (machine->record.applications >= APPLICATIONS_KEYS)
                 return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0 || engine->cluster->picture.with_guards > 0;
         return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));
@@ -218,6 +224,48 @@ static void on_seized(void *userdata, const StoreReply *reply) {
         on_lease(userdata, reply);
 }
 
+static bool engine_is_unfit(const Engine *engine) {
+        return registry_gives_up(engine->registry, registry_machine(engine->registry, engine->config.machine), DUTY_LEAD);
+}
+
+/* For how long it leaves a free lease to the others. One that has only just got the store cannot tell the loss of a
+ * machine from a power cut of all, and would wait a quarter of an hour with a recovery. */
+static Usec engine_reluctance(const Engine *engine) {
+        if (engine_is_unfit(engine))
+                return UNFIT_WAITS_SEC * USEC_PER_SEC;
+        if (engine->cluster->picture.with_guards > 0 && engine->now < engine->regained + NEWCOMER_SEC * USEC_PER_SEC)
+                return NEWCOMER_WAITS_MSEC * USEC_PER_MSEC;
+        return 0;
+}
+
+static bool engine_leaves_lease_to_others(Engine *engine) {
+        const Usec reluctance = engine_reluctance(engine);
+
+        if (reluctance == 0)
+                return false;
+        if (engine->lease_free_since == 0)
+                engine->lease_free_since = engine->now;
+        if (engine->now < engine->lease_free_since + reluctance) {
+                engine->lease_next = engine->lease_free_since + reluctance;
+                return true;
+        }
+        if (engine_is_unfit(engine))
+                engine->lease_kept_until = engine->now + UNFIT_KEEPS_SEC * USEC_PER_SEC;
+        return false;
+}
+
+/* Only between two plans, since the next leader must see all that this one has written. */
+static void engine_yield_lease(Engine *engine) {
+        if (!engine_leads(engine, engine->now) || engine->lease_asking || engine->writing > 0 || engine->closing ||
+            engine->next_step < engine->plan.length || engine->now < engine->lease_kept_until || !engine_is_unfit(engine))
+                return;
+        if (registry_release_lease(engine->registry, engine->config.machine, NULL, NULL) < 0)
+                return;
+        engine->events->note(engine->userdata, "this machine is ill, and leaves the scheduling of units to another");
+        engine->lease_index = engine->lease_claims = 0;
+        engine->lease_next = engine->now + engine->config.lease_ttl;
+}
+
 static void engine_ask_lease(Engine *engine) {
         bool claims;
 
@@ -230,10 +278,12 @@ static void engine_ask_lease(Engine *engine) {
         if (!engine->lease_index && !claims && registry_leader(engine->registry)) {
                 engine->lease_next = engine->now + engine->config.lease_ttl;
                 engine->lease_sent = engine->now;
-                engine->lease_asking = lease_is_outdated(engine) &&
+                engine->lease_asking = lease_is_outdated(engine) && !engine_is_unfit(engine) &&
                                        registry_seize_lease(engine->registry, engine->config.machine, engine->config.lease_ttl, on_seized, engine) >= 0;
                 return;
         }
+        if (!engine->lease_index && !claims && engine_leaves_lease_to_others(engine))
+                return;
         if (!engine->lease_index)
                 engine->lease_claims = claims ? engine->lease_claims - 1 : LEASE_CLAIMS;
         engine->lease_sent = engine->now;
@@ -349,7 +399,7 @@ static void engine_make_plan(Engine *engine) {
                 r = engine_tend_volumes(engine, picture);
         if (r >= 0)
                 r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture) ?: engine_tend_network(engine, picture);
-        if (r < 0 || engine_tend_recoveries(engine, picture) < 0)
+        if (r < 0 || engine_tend_recoveries(engine, picture) < 0 || engine_relieve(engine, picture) < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
 }
@@ -446,6 +496,8 @@ static void engine_sweep(Engine *engine) {
 void engine_touch(Engine *engine) {
         const char *leader = registry_leader(engine->registry);
 
+        if (leader)
+                engine->lease_free_since = 0;
         if (!engine->lease_index && leader && !str_equals(leader, engine->config.machine))
                 engine_record_expected(engine); /* later changes are the new leader's */
         engine->presence_next = 0;
@@ -467,6 +519,7 @@ void engine_state_changed(Engine *engine, const char *name) {
             string_list_add(&engine->suspects, name) < 0)
                 engine->suspect_all = true;
         if (unit->requirements->move_after > 0 || unit->requirements->networking.n_roles > 0 || unit->source || engine->proving ||
+            (engine->has_ill_machine && unit->target && unit->target->shape >= SHAPE_ILL) ||
             (engine->moving && str_equals(engine->moving, name)))
                 engine->dirty = true;
 }
@@ -478,6 +531,7 @@ void engine_run(Engine *engine, Usec now) {
                 engine->lease_from = now + engine->lease_seized;
                 engine->lease_seized = 0;
         }
+        engine_yield_lease(engine);
         engine_ask_lease(engine);
         if (!engine_leads(engine, now)) {
                 engine_note_lapse(engine);

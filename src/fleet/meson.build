@@ -28,6 +28,7 @@ fleet_sources = files(
   'engine-move.c',
   'engine-network.c',
   'engine-recovery.c',
+  'engine-relief.c',
   'engine-rollback.c',
   'engine-runs.c',
   'engine-transfers.c',
