@@ -123,6 +123,18 @@ void agent_fence_declare(Agent *agent, const RegistryVolume *volume, VolumeFence
         lease_declare(agent->registry, &group, volume, recorder_time(agent->registry), fence);
 }
 
+/* Nothing can be written to data that cannot be found, so the copy that was current then stays current. */
+void agent_fence_declare_again(Agent *agent, const RegistryVolume *volume, VolumeFence *fence) {
+        const VolumeFence *before = registry_fence(agent->registry, volume);
+
+        if (!before)
+                return;
+        agent_fence_declare(agent, volume, fence);
+        fence->generation = volume->record.generation;
+        fence->copy_rank = before->copy_rank;
+        fence->is_proven = before->is_proven;
+}
+
 void agent_fence_announce_leave(Agent *agent) {
         const RegistryMachine *self = registry_machine(agent->registry, agent->machine);
 
@@ -188,6 +200,33 @@ bool agent_fence_delays_answer(Agent *agent, const RegistryVolume *volume) {
                         return true;
         }
         return false;
+}
+
+/* ---- a recovery from a disk that has failed ---- */
+
+static bool can_silence(const AgentUnit *unit) {
+        return !unit_needs_fence(unit->name) || (unit->network.keys.is_guarded && unit->network.address);
+}
+
+bool agent_fence_silences(Agent *agent, const RegistryVolume *volume) {
+        const Picture *picture = agent->fence.kernel ? cluster_picture(agent->fence.cluster) : NULL;
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (!picture || copy_group_of(picture, volume->name, &group) < 0 || group.recover_after == 0)
+                return false;
+        if (str_equals(volume->record.machine, agent->machine) &&
+            (!lease_is_being_recovered(agent->registry, volume) || !registry_fence(agent->registry, volume)))
+                return false;
+        map_foreach (&agent->units, entry) {
+                AgentUnit *unit = entry->value;
+
+                if (!unit->loaded || !is_of_group(unit, &group))
+                        continue;
+                if (!can_silence(unit))
+                        return false;
+                agent_fence_revoke(unit);
+        }
+        return true;
 }
 
 /* ---- starting ---- */

@@ -4,6 +4,7 @@
 #include "fleet/agent/crashes.h"
 #include "fleet/agent/failures.h"
 #include "fleet/agent/touched.h"
+#include "fleet/illness/signs.h"
 #include "units/supervisor/kept-state.h"
 
 typedef struct Attempt Attempt; /* attempt.h */
@@ -107,6 +108,7 @@ typedef struct AgentUnit {
         AgentHold hold;
         AgentNetwork network;
         Withdrawal withdrawal;
+        Usec resting_since;   /* when it was told to give its role up; 0: it was not */
 } AgentUnit;
 
 static inline bool agent_unit_is_at_rest(const AgentUnit *unit) {
@@ -172,6 +174,25 @@ typedef struct AgentMemory {
         WallUsec heard;  /* of the latest kill; 0: there was none */
 } AgentMemory;
 
+/* See agent-illness.c. */
+typedef struct AgentIllness {
+        Probes *probes; /* NULL: the machine does not judge itself */
+        const Registration *registration;
+        Cluster *cluster;
+        bool only_reports;
+        Signs signs;
+        Illness verdict;
+        Usec next;               /* of the next tick */
+        ProbedVolumes volumes;
+        bool has_changed;        /* something that `volumes` and `peers` follow from */
+        EchoPeers peers;
+        bool has_containers;     /* a unit of an application is placed here */
+        uint64_t presence;       /* the number of the last event of this machine's presence that was counted */
+        StringList vanished;     /* volumes whose files have gone while their units ran */
+        StringList unsendable;   /* volumes on a broken disk that the copier could not read */
+        bool is_writing, is_restored;
+} AgentIllness;
+
 struct Agent {
         const char *machine;
         Registry *registry;
@@ -205,6 +226,7 @@ struct Agent {
         AgentMemory memory;
         AgentPaths paths;
         AgentFence fence;
+        AgentIllness illness;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
         Usec attempts_next; /* when one of them has something to do */
@@ -262,6 +284,9 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
 
 /* The same for one volume. `started`: a unit runs on it already. */
 bool agent_may_use_volume(Agent *agent, const char *name, bool started);
+
+/* Whether a unit with that volume was started here, and has not been stopped. */
+bool agent_runs_on_volume(const Agent *agent, const char *name);
 
 /* Marks and reports, if anything has changed or a round is due. */
 void agent_tend_volumes(Agent *agent);
@@ -327,6 +352,10 @@ void agent_fence_registry_changed(Agent *agent, RegistryChange change);
 void agent_fence_revoke(AgentUnit *unit);
 /* Fills the zeroed `fence` for the report on a volume whose home this machine is. */
 void agent_fence_declare(Agent *agent, const RegistryVolume *volume, VolumeFence *fence);
+/* The same if the volume's mark cannot be found now. It declares only what was declared before. */
+void agent_fence_declare_again(Agent *agent, const RegistryVolume *volume, VolumeFence *fence);
+/* If the volume is being recovered elsewhere, or has been: ends its group's leases. True: none of its units can answer here. */
+bool agent_fence_silences(Agent *agent, const RegistryVolume *volume);
 void agent_fence_announce_leave(Agent *agent);
 /* Whether the unit is guarded, and must leave this machine because its group is going to another. */
 bool agent_fence_evicts(Agent *agent, const char *name);

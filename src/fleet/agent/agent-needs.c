@@ -10,6 +10,7 @@
 
 #include "base/app-labels.h"
 #include "fleet/agent/agent-containers.h"
+#include "fleet/agent/agent-illness.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-schedules.h"
 #include "fleet/registry/runs.h"
@@ -309,6 +310,11 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
                         desired->hash = unit->hash;
                 if (agent_schedule_keeps_text(unit))
                         desired->hash = unit->hash;
+                return;
+        }
+        if (launches && agent_illness_rests(unit)) {
+                (void)wait_for(unit, unit->name, strdup(PROGRESS_ROLE));
+                desired->state = UNIT_LOADED;
                 return;
         }
         unit->hold.is_paused = launches && agent_schedule_pauses_timer(unit);

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "fleet/agent/agent-containers.h"
+#include "fleet/agent/agent-illness.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/registry/volumes.h"
 
@@ -26,6 +27,14 @@ static const RegistryMachine *own_machine(const Agent *agent) {
                                                                                                             : NULL;
 }
 
+/* A disk that is known to hang would take the daemon along. */
+static int look(Agent *agent, const char *name, VolumeFinding *ret, Error *error) {
+        if (agent_illness_hides_volume(agent, name))
+                return error_set(error, -EIO, "its files cannot be read, because the machine %s",
+                                 illness_phrase(agent->illness.verdict.ill));
+        return agent->volumes.disk->ops->look(agent->volumes.disk, name, ret, error);
+}
+
 /* ---- may a unit be here? ---- */
 
 bool agent_may_use_volume(Agent *agent, const char *name, bool started) {
@@ -36,7 +45,7 @@ bool agent_may_use_volume(Agent *agent, const char *name, bool started) {
         if (!disk || !volume || !volume_is_settled_on(&volume->record, registry_epoch(agent->registry), agent->machine))
                 return false;
         /* A look that fails proves nothing. It prevents a start, but it stops nobody. */
-        if (disk->ops->look(disk, name, &found, NULL) < 0 ? started : found.mark == volume->record.generation)
+        if (look(agent, name, &found, NULL) < 0 ? started : found.mark == volume->record.generation)
                 return true;
         agent->volumes.refused = true;
         return false;
@@ -70,6 +79,16 @@ bool agent_uses_volume(const Agent *agent, const char *name) {
         return agent_containers_may_write(agent, name);
 }
 
+bool agent_runs_on_volume(const Agent *agent, const char *name) {
+        map_foreach (&agent->units, entry) {
+                const AgentUnit *unit = entry->value;
+
+                if (unit->loaded && unit->start_asked && string_list_contains(&unit->volumes, name))
+                        return true;
+        }
+        return false;
+}
+
 /* ---- the disks ---- */
 
 /* Looks at the volume, and does what the record asks of this machine. */
@@ -78,7 +97,7 @@ static int do_duty(Agent *agent, const RegistryVolume *volume, VolumeFinding *fo
         const char *epoch = registry_epoch(agent->registry);
         VolumeDisk *disk = agent->volumes.disk;
         VolumeDuty duty;
-        int r = disk->ops->look(disk, volume->name, found, error);
+        int r = look(agent, volume->name, found, error);
 
         if (r < 0)
                 return r;
@@ -126,8 +145,16 @@ static void send_report(Agent *agent, const char *name, const VolumeReport *repo
 
 static bool report_equals(const VolumeReport *a, const VolumeReport *b) {
         return a->found.content == b->found.content && a->found.mark == b->found.mark &&
-               a->found.seen == b->found.seen && str_equals(a->problem, b->problem) &&
+               a->found.seen == b->found.seen && str_equals(a->problem, b->problem) && a->harm == b->harm &&
                volume_fence_equals(&a->fence, &b->fence);
+}
+
+/* The answer of a machine that is not the settled home would let the next home start. */
+static bool must_withhold(Agent *agent, const RegistryVolume *volume) {
+        if (!agent_uses_volume(agent, volume->name) && !agent_fence_delays_answer(agent, volume))
+                return false;
+        /* Without their disk, containers may never stop. */
+        return !(agent->illness.verdict.ill & ILLNESSES_OF_BROKEN_DISK) || !agent_fence_silences(agent, volume);
 }
 
 /* `self` NULL: nothing may be written now. */
@@ -142,6 +169,8 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
                 return;
         if (home && report.found.mark != volume->record.generation && agent_uses_volume(agent, volume->name))
                 agent_touch_all(agent);
+        if (!*report.problem)
+                agent_illness_note_files(agent, volume, report.found.mark == volume->record.generation);
         if (!self)
                 return;
         if (!volume_needs_report(&volume->record, report.epoch, agent->machine, &report.found)) {
@@ -151,12 +180,16 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         }
         if (str_equals(volume->record.machine, agent->machine) && report.found.mark == volume->record.generation)
                 agent_fence_declare(agent, volume, &fence);
+        else if (str_equals(volume->record.machine, agent->machine) &&
+                 (home || *report.problem || lease_is_being_recovered(agent->registry, volume))) /* not in a rewind */
+                agent_fence_declare_again(agent, volume, &fence);
         report.fence = fence;
+        if (str_equals(volume->record.machine, agent->machine))
+                report.harm = agent_illness_harms_volume(agent, volume->name);
         told = registry_answer(agent->registry, self, volume);
         if (told && report_equals(told, &report))
                 return;
-        /* The answer would let the next home start. */
-        if (!home && (agent_uses_volume(agent, volume->name) || agent_fence_delays_answer(agent, volume))) {
+        if (!home && must_withhold(agent, volume)) {
                 agent->volumes.withheld = true;
                 return;
         }

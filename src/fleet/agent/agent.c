@@ -3,6 +3,7 @@
 
 #include "fleet/agent/agent-containers.h"
 #include "fleet/agent/agent-files.h"
+#include "fleet/agent/agent-illness.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/agent/agent-memory.h"
 #include "fleet/agent/agent-runs.h"
@@ -339,6 +340,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_release_held(agent);
         agent_forget_failures(agent);
         agent_tend_fence(agent);
+        agent_tend_illness(agent);
         /* who leaves need not know what is wanted */
         if (!agent->listed || (!agent->leaving && (!agent->met || !registry_is_loaded(agent->registry))))
                 return;
@@ -370,7 +372,8 @@ Usec agent_next(const Agent *agent) {
         Usec again = min_of(agent->retry ?: USEC_INFINITY, agent->held_until ?: USEC_INFINITY);
 
         if (!agent->met || !registry_is_loaded(agent->registry)) /* that wakes everyone */
-                return agent->leaving && agent->withdrawals_next ? agent->withdrawals_next : USEC_INFINITY;
+                return agent->leaving && agent->withdrawals_next ? agent->withdrawals_next : agent_illness_next(agent);
+        again = min_of(again, agent_illness_next(agent));
         if (agent->networking) {
                 again = min_of(again, agent->withdrawals_next ?: USEC_INFINITY);
                 again = min_of(again, networking_next(agent->networking));
@@ -497,6 +500,7 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
         if (agent->networking)
                 networking_registry_changed(agent->networking, change, subject);
         agent_fence_registry_changed(agent, change);
+        agent->illness.has_changed |= change != REGISTRY_STATE && change != REGISTRY_COPY && change != REGISTRY_LEASE;
         if (agent->has_misplaced && (change == REGISTRY_UNIT || change == REGISTRY_PLACEMENT)) {
                 agent->has_misplaced = false;
                 agent_touch_all(agent);
@@ -579,6 +583,7 @@ Agent *agent_free(Agent *agent) {
         agent_disable_health(agent);
         touched_deinit(&agent->touched);
         free(agent->disks.full);
+        agent_illness_deinit(agent);
         string_list_deinit(&agent->paths.doubted);
         free(agent);
         return NULL;

@@ -8,6 +8,7 @@
 #include "fleet/agent/health.h"
 #include "fleet/agent/machine.h"
 #include "fleet/agent/reconcile.h"
+#include "fleet/illness/probes.h"
 #include "fleet/network/networking.h"
 #include "fleet/recovery/fence.h"
 #include "fleet/recovery/lease.h"
@@ -78,6 +79,15 @@ void agent_enable_network(Agent *agent, Networking *networking);
 
 /* After volumes and the network: renews the leases of units with RecoverAfter=, which do not start without. Borrows all. */
 void agent_enable_fence(Agent *agent, Fence *fence, const Registration *registration, Cluster *cluster);
+
+/* Judges the machine's health from now on, and tells the cluster. With `only_reports`, no work leaves because of it. Borrows all. */
+void agent_enable_illness(Agent *agent, Probes *probes, const Registration *registration, Cluster *cluster, bool only_reports);
+
+/* The copier has failed to read the volume's files. */
+void agent_note_unreadable(Agent *agent, const char *volume);
+
+/* Whether an instance of the application was told to give its role up, and has had its time. It must renew no lock then. */
+bool agent_locks_out(const Agent *agent, const char *application, Usec now);
 
 /* Looks after the machine from now on: a nearly full disk keeps new units away, and units are tried again whose image or
  * engine was not there. Borrows `host`. */

@@ -8,6 +8,7 @@ fleet_agent_sources = files(
   'agent-fence.c',
   'agent-files.c',
   'agent-health.c',
+  'agent-illness.c',
   'agent-memory.c',
   'agent-needs.c',
   'agent-network.c',

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/verdict.h"
 
@@ -54,6 +55,7 @@ static int text_from_file(const UnitFile *file, const char *name, DirectoryText 
         to->networking = requirements.networking;
         requirements.networking = (UnitNetworking){0};
         to->global = requirements.global;
+        to->has_volumes = requirements.volumes.length > 0;
         read_marks(file, to);
         to->owner = owner_of(file, name);
         return to->owner ? 0 : -ENOMEM;
@@ -331,10 +333,28 @@ bool directory_is_placed(const Directory *directory, const char *name, const cha
                str_equals(known->source ?: "", machine);
 }
 
+/* A machine whose network is ill reaches its own containers better than any other. */
+static bool is_ailing(const Directory *directory, const DirectoryInstance *instance) {
+        const Illness *illness = registry_illness(registry_machine(directory->registry, instance->machine));
+        IllnessSet harms;
+
+        if (!illness_moves_work(illness) || !instance->text.is_of_application)
+                return false;
+        harms = illness_harms(illness, instance->text.networking.n_networks > 0 ? DUTY_NETWORKED : DUTY_SERVICE);
+        if (instance->text.has_volumes && illness->disks & DISK_VOLUMES)
+                harms |= illness->ill & ILLNESSES_OF_DISK;
+        if (directory->machine && str_equals(directory->machine, instance->machine))
+                harms &= ~ILLNESSES_OF_NETWORK;
+        return harms != 0;
+}
+
 Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const DirectoryInstance *instance) {
         if (!directory_is_placed(directory, unit->name, instance->machine))
                 return FITNESS_NONE;
-        return instance->doubted ? min_of(instance->fitness, (Fitness)FITNESS_DOUBTFUL) : instance->fitness;
+        if (instance->doubted)
+                return min_of(instance->fitness, (Fitness)FITNESS_DOUBTFUL);
+        return instance->fitness == FITNESS_HEALTHY && is_ailing(directory, instance) ? FITNESS_AILING
+                                                                                      : instance->fitness;
 }
 
 static bool share_a_name(const UnitNetworking *a, const UnitNetworking *b) {

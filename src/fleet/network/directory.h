@@ -13,6 +13,7 @@ typedef enum Fitness {
         FITNESS_NONE,     /* it may talk, but gets none */
         FITNESS_DOUBTFUL, /* its machine is away, perhaps only because the store was */
         FITNESS_RUNNING,
+        FITNESS_AILING, /* it is healthy by its state, but its machine has an illness that harms it */
         FITNESS_HEALTHY,
 } Fitness;
 
@@ -28,7 +29,7 @@ typedef struct DirectoryText {
         char hash[UNIT_HASH_HEX_SIZE];
         UnitNetworking networking;
         char *owner; /* its application, or else its template or its name */
-        bool global, is_of_application, is_stand_in;
+        bool global, is_of_application, is_stand_in, has_volumes;
         EndpointMode endpoint;
 } DirectoryText;
 
@@ -54,13 +55,14 @@ typedef struct DirectoryUnit {
         Usec awaited_until;
 } DirectoryUnit;
 
-/* Zero it, and set the first two. */
+/* Zero it, and set the first three. */
 typedef struct Directory {
         const Registry *registry;
-        Usec grace; /* for which an instance is doubtful, before it is taken for dead */
-        Map units;  /* name → DirectoryUnit */
-        Usec next;  /* when a doubt or a wait for a unit ends; 0: there is none */
-        bool stale; /* an event could not be taken over */
+        const char *machine; /* whose view it is; may be NULL */
+        Usec grace;          /* for which an instance is doubtful, before it is taken for dead */
+        Map units;           /* name → DirectoryUnit */
+        Usec next;           /* when a doubt or a wait for a unit ends; 0: there is none */
+        bool stale;          /* an event could not be taken over */
 } Directory;
 
 void directory_deinit(Directory *directory);

@@ -353,6 +353,8 @@ static Fitness fitness_for(const Draft *draft, const Member *member, Fitness fit
         if (!role_is_held(draft->checks, unit, member->address, role,
                           registry_state(draft->registry, member->instance->machine, unit)))
                 return FITNESS_NONE;
+        if (fitness == FITNESS_AILING)
+                return fitness;
         return fitness == FITNESS_NONE ? FITNESS_RUNNING : FITNESS_HEALTHY;
 }
 
@@ -445,7 +447,7 @@ static void write_offers(JsonWriter *json, const Offers *offers) {
                 if (!counts(offers, offer))
                         continue;
                 best = max_of(best, offer->fitness);
-                has_more |= offer->fitness == FITNESS_RUNNING && best > FITNESS_RUNNING;
+                has_more |= offer->fitness >= FITNESS_RUNNING && best > offer->fitness;
                 is_direct &= offer->text->endpoint == ENDPOINT_DIRECT && !offer->is_role;
                 is_role &= offer->is_role;
         }

@@ -62,12 +62,13 @@ Networking *networking_new(const MachineRecord *self, Registry *registry, Networ
 
         /* A machine that was only cut off has the engine's grace to register, and as long again for its states. */
         if (networking)
-                *networking = (Networking){.self = self,
-                                           .registry = registry,
-                                           .host = host,
-                                           .events = events,
-                                           .userdata = userdata,
-                                           .directory = {.registry = registry, .grace = 2 * grace}};
+                *networking =
+                        (Networking){.self = self,
+                                     .registry = registry,
+                                     .host = host,
+                                     .events = events,
+                                     .userdata = userdata,
+                                     .directory = {.registry = registry, .machine = self->id, .grace = 2 * grace}};
         return networking;
 }
 
