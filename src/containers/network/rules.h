@@ -2,6 +2,7 @@
 /* The nftables rules of a network of containers, as text for nft: each has a table of its own, rewritten as a whole. A packet
  * between two networks meets the tables of both, and the second drops it. Pure. */
 #include "base/buffer.h"
+#include "base/cluster-links.h"
 
 #define RULES_TABLE "faering" /* of the network "bridge"; the names of others begin so, too */
 
@@ -10,9 +11,9 @@
 #define RULES_CLUSTER_PORTS_TABLE RULES_TABLE "-cluster-published"
 
 /* How the names of its links begin: all of them, those to containers, and the tunnel. */
-#define RULES_CLUSTER_LINKS "faering-"
+#define RULES_CLUSTER_LINKS CLUSTER_LINK_PREFIX
 #define RULES_CLUSTER_VETHS RULES_CLUSTER_LINKS "c"
-#define RULES_CLUSTER_TUNNEL RULES_CLUSTER_LINKS "wg"
+#define RULES_CLUSTER_TUNNEL CLUSTER_TUNNEL_PREFIX
 
 /* Lowers the segment size that a TCP connection offers to what the routes to both its ends take. It never raises it. */
 #define RULES_FIT_SEGMENTS "tcp option maxseg size set rt mtu"

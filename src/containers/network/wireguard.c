@@ -44,7 +44,7 @@ int wireguard_new(const WireGuardSettings *settings, WireGuard **ret, Error *err
         struct stat namespace;
         WireGuard *wireguard;
 
-        if (stat("/proc/thread-self/ns/net", &namespace) < 0)
+        if (stat(CLUSTER_NAMESPACE_FILE, &namespace) < 0)
                 return error_set_errno(error, -errno, "cannot look at the engine's network namespace");
         wireguard = calloc(1, sizeof(*wireguard));
         if (!wireguard)
@@ -52,9 +52,7 @@ int wireguard_new(const WireGuardSettings *settings, WireGuard **ret, Error *err
         wireguard->settings = settings;
         (void)uv_timer_init(settings->loop, &wireguard->timer);
         wireguard->timer.data = wireguard;
-        /* The control socket is named after the link, and engines in different network namespaces may share its folder. */
-        (void)snprintf(wireguard->link, sizeof(wireguard->link), RULES_CLUSTER_TUNNEL "%05x",
-                       (unsigned)(namespace.st_ino & 0xfffff));
+        (void)snprintf(wireguard->link, sizeof(wireguard->link), "%s", cluster_tunnel_link(namespace.st_ino).name);
         *ret = wireguard;
         return 0;
 }

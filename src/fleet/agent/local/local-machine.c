@@ -1,6 +1,7 @@
 /* Finds the file systems that the daemons of this machine write to. */
 #include "fleet/agent/local/local-machine.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -56,18 +57,25 @@ static uint64_t find_store(void) {
 
 /* Flags, variables and a file of settings can each move the store's data and its log. The directories that it holds
  * open are the result of them all. */
-static void add_store(Disks *disks) {
+int local_machine_list_store(StringList *paths) {
         uint64_t pid = find_store();
 
         for (int fd = 0; pid > 0 && fd < STORE_FDS_MAX; fd++) {
                 char link[64], path[DISK_PATH_MAX] = "";
 
                 (void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", (int)pid, fd);
-                if (readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/')
-                        add_disk(disks, path);
+                if (readlink(link, path, sizeof(path) - 1) > 0 && path[0] == '/' && string_list_add(paths, path) < 0)
+                        return -ENOMEM;
         }
-        if (pid == 0)
-                add_disk(disks, "/var/lib/faering/store");
+        return paths->length > 0 ? 1 : string_list_add(paths, "/var/lib/faering/store");
+}
+
+static void add_store(Disks *disks) {
+        _cleanup_string_list_ StringList paths = {0};
+
+        (void)local_machine_list_store(&paths); /* without memory, some are missing in this round */
+        for (size_t i = 0; i < paths.length; i++)
+                add_disk(disks, paths.items[i]);
 }
 
 /* The engine's images are beside its volumes. Docker calls their directory overlay2. */

@@ -17,5 +17,9 @@ typedef struct LocalMachine {
         FilesTouched touched;
 } LocalMachine;
 
+/* Fills an empty list with paths, among which are the directories of the store's data and log. 0: the store does not run, so
+ * that is its usual place. 1: they are its open files. -ENOMEM. */
+int local_machine_list_store(StringList *paths);
+
 /* Borrows all. Looks must be over or cancelled before `http` is closed. */
 void local_machine_init(LocalMachine *machine, uv_loop_t *loop, const LocalVolumes *volumes, HttpClient *http);

@@ -2,10 +2,12 @@ fleet_agent_local_sources = files(
   'health-probe.c',
   'local-containers.c',
   'local-copier.c',
+  'local-echo.c',
   'local-fence.c',
   'local-kills.c',
   'local-machine.c',
   'local-network.c',
+  'local-probes.c',
   'local-services.c',
 )
 fleet_agent_local_dependencies = [fleet_agent_dep, engine_files_dep]
