@@ -22,6 +22,7 @@ fleet_api_sources = files(
   'instances.c',
         'json-fault.c',
   'json-shape.c',
+  'illness.c',
   'instance-log.c',
   'links.c',
   'log-answer.c',
@@ -62,8 +63,8 @@ fleet_api_sources = files(
   'writers.c',
 )
 libfleet_api = static_library('fleet-api', fleet_api_sources, include_directories: source_root,
-                              dependencies: [net_dep, container_log_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
-fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+                              dependencies: [net_dep, container_log_dep, fleet_relief_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_relief_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
 
 unit_tests += [{'folder': 'fleet/api', 'dependencies': [fleet_api_dep], 'names': ['failure', 'firewalls', 'json-fault', 'json-shape', 'triggered']}]
 fuzzers += [{'name': 'firewalls', 'dependencies': [fleet_api_dep]}, {'name': 'json-fault', 'dependencies': [fleet_api_dep]}]

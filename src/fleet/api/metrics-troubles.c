@@ -11,6 +11,7 @@
 #include "fleet/entrance/rules/plan.h"
 #include "fleet/entrance/rules/settings.h"
 #include "fleet/registry/disks.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/volumes.h"
 
 typedef struct Gauge {
@@ -41,13 +42,15 @@ static void write_machines(const Registry *registry, Buffer *text) {
                 {"faering_fleet_machine_present", "1 while the machine is registered."},
                 {"faering_fleet_machine_rebooting", "1 while the machine reboots for an update."},
                 {"faering_fleet_machine_disk_full", "1 while a disk of the machine is nearly full."},
+                {"faering_fleet_machine_ill", "1 while the machine is ill."},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(gauges); i++) {
                 map_foreach (registry_machines(registry), entry) {
                         const RegistryMachine *machine = entry->value;
                         const bool values[] = {machine->present, machine->rebooting,
-                                               registry_disk_full(registry, machine->id) != NULL};
+                                               registry_disk_full(registry, machine->id) != NULL,
+                                               registry_illness(machine)->ill != 0};
                         const char *name = registry_hostname(registry, machine);
 
                         if (machine->present || machine->listed)

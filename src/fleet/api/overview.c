@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleet/api/conditions.h"
+#include "fleet/api/illness.h"
 #include "fleet/api/unserved.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/network/role-report.h"
@@ -17,7 +18,8 @@
 #include "fleet/registry/volumes.h"
 #include "net/url.h"
 
-static int write_machine(JsonWriter *json, const Registry *registry, const RegistryMachine *machine) {
+static int write_machine(JsonWriter *json, const Registry *registry, const Picture *picture,
+                         const RegistryMachine *machine) {
         const char *disk_full = registry_disk_full(registry, machine->id);
         MetadataPair *metadata;
         size_t count;
@@ -41,12 +43,14 @@ static int write_machine(JsonWriter *json, const Registry *registry, const Regis
         for (size_t i = 0; i < count; i++)
                 json_field_string(json, metadata[i].key, metadata[i].value);
         json_end_object(json);
-        json_end_object(json);
         metadata_pairs_free(metadata, count);
+        if (fleet_write_illness(json, registry, picture, machine) < 0)
+                return -ENOMEM;
+        json_end_object(json);
         return 0;
 }
 
-static int write_machines(JsonWriter *json, const Registry *registry) {
+static int write_machines(JsonWriter *json, const Registry *registry, const Picture *picture) {
         size_t count = 0;
         _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(registry, &count);
 
@@ -54,7 +58,8 @@ static int write_machines(JsonWriter *json, const Registry *registry) {
                 return -ENOMEM;
         json_field_array(json, "machines");
         for (size_t i = 0; i < count; i++)
-                if ((machines[i]->present || machines[i]->listed) && write_machine(json, registry, machines[i]) < 0)
+                if ((machines[i]->present || machines[i]->listed) &&
+                    write_machine(json, registry, picture, machines[i]) < 0)
                         return -ENOMEM;
         json_end_array(json);
         return 0;
@@ -212,8 +217,8 @@ static int write_roles(JsonWriter *json, const Registry *registry, const Directo
 static int write_cluster(JsonWriter *json, const FleetApi *api, const Picture *picture, bool has_list) {
         const Directory *directory = api->networking ? networking_directory(api->networking) : NULL;
 
-        if (write_machines(json, api->registry) < 0 || write_units(json, api->registry, picture, has_list) < 0 ||
-            write_memory_kills(json, api->registry) < 0)
+        if (write_machines(json, api->registry, picture) < 0 ||
+            write_units(json, api->registry, picture, has_list) < 0 || write_memory_kills(json, api->registry) < 0)
                 return -ENOMEM;
         if (!directory)
                 return 0;

@@ -3,6 +3,7 @@
 
 #include "fleet/api/copies.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/registry/illness.h"
 #include "fleet/volume/describe.h"
 
 static void write_text(JsonWriter *json, const char *key, Buffer *text) {
@@ -105,6 +106,8 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
         json_field_string(json, "machine", known->record.machine);
         json_field_string(json, "hostname", home ? home->hostname : "");
         json_field_bool(json, "present", home && home->status != WITNESS_AWAY);
+        if (registry_volume_harm(registry, known) != VOLUME_UNHARMED)
+                json_field_string(json, "harm", volume_harm_names[registry_volume_harm(registry, known)]);
         json_field_u64(json, "generation", known->record.generation);
         json_field_u64(json, "index", known->index);
         json_field_string(json, "state", volume_verdict_word(kind));
