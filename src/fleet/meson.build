@@ -41,6 +41,7 @@ fleet_sources = files(
   'renewal.c',
   'server.c',
   'settings.c',
+  'store-lead.c',
   'timing.c',
   'voters.c',
 )

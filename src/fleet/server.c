@@ -12,6 +12,7 @@
 #include "fleet/agent/local/local-fence.h"
 #include "fleet/agent/local/local-machine.h"
 #include "fleet/agent/local/local-network.h"
+#include "fleet/agent/local/local-probes.h"
 #include "fleet/secrets/service/service.h"
 #include "fleet/disk/volume-disk.h"
 #include "fleet/api/api.h"
@@ -26,8 +27,10 @@
 #include "fleet/keys/ports.h"
 #include "fleet/listeners.h"
 #include "fleet/presence.h"
+#include "fleet/registry/illness.h"
 #include "fleet/registry/names.h"
 #include "fleet/registry/recorder.h"
+#include "fleet/store-lead.h"
 #include "fleet/voters.h"
 #include "store/client/http-storeclient.h"
 
@@ -54,6 +57,8 @@ struct FleetServer {
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
         LocalFence fence;     /* of the agent */
+        LocalProbes probes;   /* of the agent */
+        StoreLead store_lead;
         Voters voters;
         LocalNetwork network; /* of the next */
         Networking *networking; /* of the agent and the API */
@@ -163,6 +168,8 @@ static void on_roles_changed(void *userdata) {
         FleetServer *server = userdata;
 
         engine_touch(server->engine);
+        if (key_ports_are_open(&server->key_ports) && !server->closing)
+                key_members_list(&server->key_ports.forwarder.members);
         server->awake = true;
 }
 
@@ -233,7 +240,29 @@ static bool is_in_use(void *userdata, const char *volume) {
         return agent_uses_volume(((FleetServer *)userdata)->agent, volume);
 }
 
-static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
+static void on_unreadable(void *userdata, const char *volume) {
+        agent_note_unreadable(((FleetServer *)userdata)->agent, volume);
+        on_wake(userdata);
+}
+
+static const CopyingEvents copying_events = {
+        .note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use, .unreadable = on_unreadable};
+
+static bool locks_out(void *userdata, const char *application) {
+        return agent_locks_out(((FleetServer *)userdata)->agent, application, clock_monotonic());
+}
+
+static bool note_store_disk(void *userdata, bool is_ill) {
+        KeyPorts *ports = &((FleetServer *)userdata)->key_ports;
+
+        return key_ports_are_open(ports) && key_members_note_disk(&ports->forwarder.members, is_ill);
+}
+
+static bool gives_address_up(void *userdata) {
+        const FleetServer *server = userdata;
+
+        return registry_gives_up(server->registry, registry_machine(server->registry, server->settings->machine.id), DUTY_ADDRESS);
+}
 
 static bool runs_global(void *userdata, const char *unit, bool is_here) {
         FleetServer *server = userdata;
@@ -386,6 +415,7 @@ static void server_run(FleetServer *server) {
                 if (server_runs_agent(server)) {
                         agent_run(server->agent, now);
                         copying_run(server->copying, now);
+                        store_lead_run(&server->store_lead, now);
                         entrance_run(server->entrance, engine_leads(server->engine, now), now);
                 }
                 if (server->closing)
@@ -504,6 +534,8 @@ static int server_open_copying(FleetServer *server) {
 static void server_open_key_ports(FleetServer *server) {
         Error error = ERROR_NONE;
 
+        server->key_ports.forwarder.locks_out = locks_out;
+        server->key_ports.forwarder.userdata = server;
         if (str_equals(server->files_dir, FILES_DIRECTORY) &&
             key_ports_open(&server->key_ports, server->loop, server->client, server->settings->servers,
                            server->store_tls ?: server->api_tls, &error) < 0)
@@ -581,10 +613,16 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
         agent_enable_fence(server->agent, &server->fence.base, presence_registration(server->presence), &server->cluster);
+        local_probes_init(&server->probes, server->loop, &server->volumes, server->others, note_store_disk, server);
+        if (str_equals(server->files_dir, FILES_DIRECTORY)) /* daemons beside it share its machine */
+                agent_enable_illness(server->agent, &server->probes.base, presence_registration(server->presence), &server->cluster,
+                                     str_equals(server->settings->illness, "report"));
+        server->store_lead = (StoreLead){.registry = server->registry, .client = server->client, .http = server->others,
+                                         .own = server->settings->servers, .machine = server->settings->machine.id};
         server->voters = (Voters){.registry = server->registry, .client = server->client, .changed = on_roles_changed, .userdata = server};
         server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
                                                           supervisor, current_routes, runs_entrance, is_port_reserved, on_wake,
-                                                          on_ports_changed, has_majority, list_questions, on_finished, server});
+                                                          on_ports_changed, has_majority, gives_address_up, list_questions, on_finished, server});
         if (!server->entrance)
                 return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){
@@ -672,6 +710,7 @@ static void server_close(FleetServer *server) {
                 agent_disable_healing(server->agent);
         entrance_close(server->entrance);
         secret_service_close(server->sealing);
+        local_probes_close(&server->probes);
         health_prober_close(server->prober);
         server->prober = NULL;
         if (server->others) /* after the server: its requests end their calls themselves */

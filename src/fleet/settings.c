@@ -91,6 +91,8 @@ static const Option *fleet_options(FleetSettings *s) {
                 {"failover", 0, OPTION_STRING, "quick|TIME", "FLEET_FAILOVER",
                  "the cluster's timing: quick moves units within 10 s, and a time is the default of agent_ttl (default: 30s)",
                  &s->failover, NULL},
+                {"illness", 0, OPTION_STRING, "move|report", "FLEET_ILLNESS",
+                 "whether work leaves this machine while it is ill, or that is only reported (default: move)", &s->illness, NULL},
                 {"reserve", 0, OPTION_STRING, "MEMORY[,CPUS]", "FLEET_RESERVE",
                  "resources to keep back from units: memory and CPUs, such as 512M,0.5 (default: "
                  "none)", &s->reserve, NULL},
@@ -142,7 +144,7 @@ int fleet_settings_format_help(Buffer *buffer) {
 void fleet_settings_deinit(FleetSettings *s) {
         char *strings[] = {s->config, s->state_dir, s->run_dir, s->listen, s->serve_logs, s->supervisor, s->etcd_servers, s->etcd_key_prefix, s->public_ip,
                            s->metadata, s->machine_id, s->units_directory, s->etcd_username, s->etcd_password, s->reserve, s->volumes_dir,
-                           s->failover};
+                           s->failover, s->illness};
 
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 free(strings[i]);
@@ -560,6 +562,10 @@ static int settle(FleetSettings *s, Error *error) {
                 r = option_default(&s->machine_id, "");
         if (r >= 0)
                 r = option_default(&s->reserve, "");
+        if (r >= 0)
+                r = option_default(&s->illness, "");
+        if (r >= 0 && *s->illness && !str_equals(s->illness, "move") && !str_equals(s->illness, "report"))
+                r = error_set(error, -EINVAL, "illness is \"%s\"; it must be move or report", s->illness);
         if (r >= 0) {
                 strip_list(s->etcd_servers);
                 r = url_parse_list(s->etcd_servers, 2379, &s->servers, &s->server_count, error);

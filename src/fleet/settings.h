@@ -24,6 +24,7 @@ typedef struct FleetSettings {
         char *metadata;         /* "k=v,k=v" */
         char *machine_id;       /* for tests; "": /etc/machine-id */
         char *failover;         /* the cluster's: "quick", or a TTL; NULL or "": the default TTL */
+        char *illness;          /* "move" or "report"; NULL or "": the first */
         Usec agent_ttl;         /* overrides that; USEC_INFINITY: not given */
         Usec partition_margin;  /* USEC_INFINITY: not given */
         uint64_t clock_drift;   /* thousandths */

@@ -207,7 +207,8 @@ static bool compete(Slot *slot, const KeepalivedSite *site, Usec now, Buffer *fi
                 TEXT_COPY(slot->problem.text, "its HAProxy does not answer");
         (void)snprintf(weight, sizeof(weight), "%d\n",
                        address_priority_weight(&slot->priority, service->silent_ticks < PATIENT_TICKS,
-                                               service->lonely_ticks < PATIENT_TICKS, now));
+                                               service->lonely_ticks < PATIENT_TICKS,
+                                               service->config->is_ill(service->config->userdata), now));
         return keep_file(path_of(slot, "").text, weight, &slot->problem) >= 0 &&
                keepalived_add(site, &slot->address, *slot->place.link ? slot->place.link : site->link, file,
                               &slot->problem) >= 0;

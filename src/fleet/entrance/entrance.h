@@ -23,6 +23,7 @@ typedef struct EntranceConfig {
         void (*wake)(void *userdata);                           /* call entrance_run() soon */
         void (*ports_changed)(void *userdata);                  /* entrance_find_port() may give another answer */
         bool (*has_majority)(void *userdata);                   /* the store takes this machine's renewals */
+        bool (*is_ill)(void *userdata);                         /* another machine should hold the addresses */
         json_t *(*questions)(void *userdata);                   /* as networking_list_questions() */
         void (*finished)(void *userdata, const char *question); /* its instance has no requests here */
         void *userdata;

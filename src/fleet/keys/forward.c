@@ -174,12 +174,20 @@ static void answer_other(HttpRequest *request, Slice path) {
                                         " serves only /v2/keys, and GET of /v2/machines and /v2/members\"}\n"));
 }
 
+static bool sets_key(HttpRequest *request) {
+        return http_request_method(request) == HTTP_METHOD_PUT || http_request_method(request) == HTTP_METHOD_POST;
+}
+
 void key_forwarder_handle(KeyForwarder *forwarder, const char *application, HttpRequest *request) {
         const Slice path = http_request_path(request), start = {path.data, min_of(path.length, strlen(KEYS "/"))};
         Forwarded *forwarded;
 
         if (!slice_equals(start, slice_from(KEYS)) && !slice_equals(start, slice_from(KEYS "/"))) {
                 answer_other(request, path);
+                return;
+        }
+        if (sets_key(request) && forwarder->locks_out && forwarder->locks_out(forwarder->userdata, application)) {
+                http_respond(request, 503, JSON, slice_from(FAILURE("this machine is ill, and gives its roles up")));
                 return;
         }
         forwarded = malloc(sizeof(*forwarded));

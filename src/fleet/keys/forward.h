@@ -6,6 +6,9 @@
 typedef struct KeyForwarder {
         KeyMembers members;
         List requests;
+        /* May be NULL. Whether the application must set no key from this machine now, so that its locks expire. */
+        bool (*locks_out)(void *userdata, const char *application);
+        void *userdata;
 } KeyForwarder;
 
 /* `application` is borrowed for as long as the request lasts. */

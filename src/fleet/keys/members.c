@@ -94,23 +94,38 @@ static void steer_fleet(KeyMembers *members, Usec now) {
                             detour->url.host);
         else
                 log_info("fleet uses this machine's store again");
+        if (!members->detour)
+                members->is_for_illness = members->users == 0;
         members->detour = detour;
         http_storeclient_set_tls(members->store, http_client_config(members->http)->tls);
         http_storeclient_set_detour(members->store, detour ? &detour->url : NULL);
 }
 
-static void on_tick(uv_timer_t *timer) {
+void key_members_list(KeyMembers *members) {
         static const HttpCallOps ops = {.done = on_listed};
+
+        if (http_storeclient_get(members->store, "/v2/machines", ANSWER_TIME, &ops, members) >= 0)
+                members->next_listing = clock_monotonic() + (members->length > 1 ? LISTING_INTERVAL : USEC_PER_SEC);
+}
+
+bool key_members_note_disk(KeyMembers *members, bool is_ill) {
+        if (is_ill && !members->has_ill_disk)
+                tick_soon(members);
+        members->has_ill_disk = is_ill;
+        return members->detour && members->is_for_illness;
+}
+
+static void on_tick(uv_timer_t *timer) {
         KeyMembers *members = timer->data;
         const Usec now = clock_monotonic();
 
-        if (members->users == 0 && !members->detour) { /* fleet must learn when it can leave a detour */
+        if (members->users == 0 && !members->has_ill_disk &&
+            !members->detour) { /* fleet must learn when it can leave a detour */
                 (void)uv_timer_stop(timer);
                 return;
         }
-        if (now >= members->next_listing &&
-            http_storeclient_get(members->store, "/v2/machines", ANSWER_TIME, &ops, members) >= 0)
-                members->next_listing = now + (members->length > 1 ? LISTING_INTERVAL : USEC_PER_SEC);
+        if (now >= members->next_listing)
+                key_members_list(members);
         for (size_t i = 0; i < members->length; i++)
                 if (probe_is_due(&members->items[i].probe, &members->items[min_of(i, members->first)].probe,
                                  members->wanted, now))

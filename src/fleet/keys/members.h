@@ -23,6 +23,8 @@ struct KeyMembers {
         size_t first; /* that applications use. It is 1 on a worker, whose store would hide which member it asks */
         const KeyMember *detour; /* that `store` uses; NULL: none */
         size_t users;            /* the containers that can send requests; the owner counts them */
+        bool has_ill_disk;       /* this machine's store may be about to fail, so fleet is a user, too */
+        bool is_for_illness;     /* `detour` has begun without other users */
         Usec wanted, next_listing;
 };
 
@@ -32,6 +34,12 @@ void key_members_close(KeyMembers *members);
 
 /* Asks for a fresh probe. Returns the time for key_members_choose(). */
 Usec key_members_wake(KeyMembers *members);
+
+/* Asks for the list of members while this machine's store can still tell. */
+void key_members_list(KeyMembers *members);
+
+/* Sets `has_ill_disk`. Returns whether fleet uses another member, and would not without that. */
+bool key_members_note_disk(KeyMembers *members, bool is_ill);
 
 /* A member that has passed a probe since then, or NULL. */
 const KeyMember *key_members_choose(const KeyMembers *members, Usec since, Usec now);

@@ -14,5 +14,9 @@ typedef struct KeyPorts {
 /* `own` is the address of this machine's store. `store` and `tls`, which may be NULL, are borrowed. */
 int key_ports_open(KeyPorts *ports, uv_loop_t *loop, StoreClient *store, const Url *own, TlsContext *tls, Error *error);
 
+static inline bool key_ports_are_open(const KeyPorts *ports) {
+        return ports->poll.data;
+}
+
 /* It does nothing unless they were opened. */
 void key_ports_close(KeyPorts *ports);

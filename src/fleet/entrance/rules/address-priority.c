@@ -4,6 +4,7 @@
 enum {
         WEIGHT_MAJORITY = 60,
         WEIGHT_CAN_CLAIM = 30,
+        WEIGHT_ILL = 15,   /* is taken off, since a machine of an older release has to count as well */
         SETTLE_MSEC = 500, /* equal machines may take the address at once, and all but one then give it up */
         RETRY_SECONDS = 2, /* this pause doubles with each failure */
         RETRY_DOUBLINGS = 5,
@@ -46,8 +47,10 @@ void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, U
                 priority->yields_until = now + YIELD_SECONDS * USEC_PER_SEC;
 }
 
-int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, Usec now) {
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, bool is_ill,
+                            Usec now) {
         if (!entrance_answers)
                 return ADDRESS_PRIORITY_UNFIT;
-        return (has_majority ? WEIGHT_MAJORITY : 0) + (now >= priority->yields_until ? WEIGHT_CAN_CLAIM : 0);
+        return (has_majority ? WEIGHT_MAJORITY : 0) + (now >= priority->yields_until ? WEIGHT_CAN_CLAIM : 0) -
+               (is_ill && has_majority ? WEIGHT_ILL : 0);
 }

@@ -66,7 +66,8 @@ void address_priority_begin_claim(AddressPriority *priority);
 void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, Usec now);
 
 /* What the machine adds to its priority. Equal machines get equal weights, so none takes the address from another. */
-int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, Usec now);
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, bool is_ill,
+                            Usec now);
 
 /* ---- keepalived.c ---- */
 

@@ -80,19 +80,20 @@ static void test_a_dispute_during_a_claim_asks_for_another(void **state) {
 
 static void test_only_a_machine_that_has_never_claimed_yields(void **state) {
         AddressPriority priority = {0};
-        const int best = address_priority_weight(&priority, true, true, 0),
-                  lonely = address_priority_weight(&priority, true, false, 0);
+        const int best = address_priority_weight(&priority, true, true, false, 0),
+                  lonely = address_priority_weight(&priority, true, false, false, 0);
         Usec now;
 
         (void)state;
         address_priority_observe(&priority, true, false, 0);
         now = claim(&priority, 3, false, 0);
-        assert_in_range(address_priority_weight(&priority, true, true, now), lonely + 1, best - 1);
+        assert_in_range(address_priority_weight(&priority, true, true, false, now), lonely + 1, best - 1);
         now = claim(&priority, 1, true, now);
         address_priority_observe(&priority, true, true, now);
         now = claim(&priority, 70, false, now);
-        assert_int_equal(address_priority_weight(&priority, true, true, now), best);
-        assert_int_equal(address_priority_weight(&priority, false, true, now), ADDRESS_PRIORITY_UNFIT);
+        assert_int_equal(address_priority_weight(&priority, true, true, false, now), best);
+        assert_in_range(address_priority_weight(&priority, true, true, true, now), lonely + 1, best - 1);
+        assert_int_equal(address_priority_weight(&priority, false, true, false, now), ADDRESS_PRIORITY_UNFIT);
 }
 
 static void test_foreign_text_stays_out_of_the_file(void **state) {
