@@ -120,8 +120,8 @@ bool engine_has_transfers(const Engine *engine);
 
 /* engine-recovery.c: orders the recoveries that are due. After engine_tend_runs(). -ENOMEM. */
 int engine_tend_recoveries(Engine *engine, const Picture *picture);
-/* -ECANCELED with `why`: the transfer is a recovery by itself that must not go on. -ENOMEM. */
-int engine_check_recovery(const Engine *engine, const Picture *picture, const Transfer *transfer, Error *why);
+/* -ECANCELED with `why`: the transfer is a recovery by itself that must not go on. -EAGAIN: not yet. -ENOMEM. */
+int engine_check_recovery(Engine *engine, const Picture *picture, const Transfer *transfer, Error *why);
 
 /* engine-relief.c: takes work off ill machines. Appends to the plan. After engine_tend_runs(). -ENOMEM. */
 int engine_relieve(Engine *engine, Picture *picture);

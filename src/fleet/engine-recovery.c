@@ -35,6 +35,14 @@ static bool may_be_absent(const Engine *engine, const char *name) {
                           map_get(&engine->absences.all, slice_from(volume->record.machine)));
 }
 
+/* NULL also if the home only reports its illness. */
+static const Absence *find_unreadable(const Engine *engine, const CopyGroup *group) {
+        const Absence *absence = absences_find_unreadable(&engine->absences, group);
+        const RegistryMachine *home = absence ? registry_machine(engine->registry, absence->machine) : NULL;
+
+        return home && illness_moves_work(&home->illness) ? absence : NULL;
+}
+
 /* Finds the copy to recover from now. -EAGAIN with `wait`. */
 static int judge_group(const Engine *engine, const Picture *picture, const CopyGroup *group, const Absence *absence,
                        const RegistryNote **ret_copy, Wait *wait) {
@@ -48,16 +56,18 @@ static int judge_group(const Engine *engine, const Picture *picture, const CopyG
         RecoveryTerms terms = {
                 .after = group->recover_after, .regained = engine->regained, .drift = engine->config.drift};
         const int r = recovery_choose(registry, picture, group, ret_copy, &wait->why);
+        const Absence *unreadable = find_unreadable(engine, group);
         const VolumeFence *fence;
         RecoveryDue due;
 
         if (r < 0)
                 return r;
-        if (absence->volume && !illness_moves_work(&registry_machine(registry, absence->machine)->illness))
+        if (absence->volume && !unreadable)
                 return error_set(&wait->why, -EAGAIN, "%s only reports its illness", absence->machine);
         fence = registry_fence(registry, registry_volume(registry, group->volumes.items[0]));
         terms.ttl = fence->ttl_sec * USEC_PER_SEC;
         terms.is_clean = fence->is_leaving || registry_machine(registry, absence->machine)->rebooting;
+        terms.unreadable_since = unreadable ? unreadable->since : 0;
         due = absence_due(absence, &terms);
         if (engine->now >= due.at)
                 return 0;
@@ -65,7 +75,7 @@ static int judge_group(const Engine *engine, const Picture *picture, const CopyG
         return error_set(&wait->why, -EAGAIN, "%s", reasons[due.patience]);
 }
 
-int engine_check_recovery(const Engine *engine, const Picture *picture, const Transfer *transfer, Error *why) {
+int engine_check_recovery(Engine *engine, const Picture *picture, const Transfer *transfer, Error *why) {
         const char *name = json_object_iter_key(json_object_iter(transfer->volumes));
         _cleanup_copy_group_ CopyGroup group = {0};
         const RegistryNote *copy = NULL;
@@ -87,6 +97,10 @@ int engine_check_recovery(const Engine *engine, const Picture *picture, const Tr
         r = judge_group(engine, picture, &group, absence, &copy, &wait);
         if (r == -ENOMEM)
                 return r;
+        if (wait.until > 0 && transfer->is_for_illness && find_unreadable(engine, &group)) {
+                engine_look_again_at(engine, wait.until);
+                return error_set(why, -EAGAIN, "it waits until %s can no longer answer", absence->machine);
+        }
         if (r < 0 || !str_equals(copy->name, transfer->copy))
                 return error_set(why, -ECANCELED, "the order was out of date");
         return 0;
@@ -128,6 +142,7 @@ static int check_last_attempt(Engine *engine, const Absence *absence, const char
 static int order_recovery(Engine *engine, const Picture *picture, const CopyGroup *group, const Absence *absence,
                           Wait *wait) {
         const RegistryVolume *first = registry_volume(engine->registry, group->volumes.items[0]);
+        const Absence *unreadable = find_unreadable(engine, group);
         TransferOrder order = {.kind = TRANSFER_RECOVER,
                                .name = first->name,
                                .reason = COPY_REQUEST,
@@ -155,9 +170,10 @@ static int order_recovery(Engine *engine, const Picture *picture, const CopyGrou
                         (void)json_object_del(transfer.volumes, name);
         }
         transfer.from = copy->machine; /* another machine may claim a copy with the same ID */
-        transfer.is_for_illness = absence->volume;
+        transfer.is_for_illness = unreadable;
         transfer.lost_from = (uint64_t)copy->manifest.at / USEC_PER_MSEC;
-        transfer.lost_until = max_of(wall_msec_at(engine, absence->since), transfer.lost_from + 1);
+        transfer.lost_until =
+                max_of(wall_msec_at(engine, (unreadable ? unreadable : absence)->since), transfer.lost_from + 1);
         return engine_count_write(engine, registry_put_transfer(engine->registry, &transfer, engine_step_done, engine));
 }
 

@@ -38,6 +38,8 @@ static int judge(Engine *engine, const Picture *picture, const TransferCase *kno
 
         if (r == 0)
                 r = engine_check_relief(engine, known->transfer, &action->why);
+        if (r == -EAGAIN)
+                return 0;
         if (r != -ECANCELED)
                 return r < 0 ? r : transfer_judge(known, proof, action);
         (void)transfer_cancel(known->transfer, &action->next, NULL); /* it is before the switch */

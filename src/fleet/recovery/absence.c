@@ -56,17 +56,19 @@ static Absence *make_unreadable(const Registry *registry, const RegistryVolume *
         return NULL;
 }
 
+/* Switching the home off does not begin the time anew. */
 static void follow_volumes(Absences *absences, const Registry *registry, Usec now) {
         Map next = {0};
 
         map_foreach (registry_volumes(registry), entry) {
                 const RegistryVolume *volume = entry->value;
-                Absence *absence;
+                Absence *absence = map_get(&absences->unreadable, slice_from(volume->name));
+                const bool is_known = absence && str_equals(absence->machine, volume->record.machine);
+                const RegistryMachine *home = is_known ? registry_machine(registry, absence->machine) : NULL;
 
-                if (registry_volume_harm(registry, volume) != VOLUME_HARM_UNREADABLE)
+                if (registry_volume_harm(registry, volume) != VOLUME_HARM_UNREADABLE && (!home || home->has_key))
                         continue;
-                absence = map_get(&absences->unreadable, slice_from(volume->name));
-                if (absence && str_equals(absence->machine, volume->record.machine))
+                if (is_known)
                         (void)map_remove(&absences->unreadable, slice_from(volume->name));
                 else
                         absence = make_unreadable(registry, volume, now);
@@ -85,7 +87,8 @@ void absences_follow(Absences *absences, const Registry *registry, Usec now) {
         absences->loads = registry_loads(registry);
         if (was_read_anew) /* the data may have been readable in between */
                 clear(&absences->unreadable);
-        if (was_read_anew || absences->volume_changes != registry_volume_changes(registry))
+        if (was_read_anew || absences->unreadable.length > 0 ||
+            absences->volume_changes != registry_volume_changes(registry))
                 follow_volumes(absences, registry, now);
         absences->volume_changes = registry_volume_changes(registry);
         map_foreach (registry_machines(registry), entry) {
@@ -106,12 +109,9 @@ void absences_follow(Absences *absences, const Registry *registry, Usec now) {
         }
 }
 
-const Absence *absences_find(const Absences *absences, const Registry *registry, const CopyGroup *group) {
-        const RegistryVolume *first = registry_volume(registry, group->volumes.items[0]);
-        const Absence *found = first ? map_get(&absences->all, slice_from(first->record.machine)) : NULL;
+const Absence *absences_find_unreadable(const Absences *absences, const CopyGroup *group) {
+        const Absence *found = NULL;
 
-        if (found)
-                return found;
         for (size_t i = 0; i < group->volumes.length; i++) {
                 const Absence *absence = map_get(&absences->unreadable, slice_from(group->volumes.items[i]));
 
@@ -121,9 +121,25 @@ const Absence *absences_find(const Absences *absences, const Registry *registry,
         return found;
 }
 
+const Absence *absences_find(const Absences *absences, const Registry *registry, const CopyGroup *group) {
+        const RegistryVolume *first = registry_volume(registry, group->volumes.items[0]);
+        const Absence *found = first ? map_get(&absences->all, slice_from(first->record.machine)) : NULL;
+
+        return found ? found : absences_find_unreadable(absences, group);
+}
+
 /* What this daemon's clock must show for `time` to have passed on any other. */
 static Usec stretch(Usec time, unsigned drift) {
         return time + time / 1000 * drift;
+}
+
+/* The home has spoken, and so needs no time to come back. If it has gone since, its leases must have ended. */
+static Usec due_when_unreadable(const Absence *absence, const RecoveryTerms *terms, bool is_clean) {
+        const Usec due = terms->unreadable_since + stretch(terms->after, terms->drift);
+
+        if (absence->volume)
+                return due;
+        return max_of(due, absence->since + stretch(AFTER_LEASE + (is_clean ? terms->ttl : 0), terms->drift));
 }
 
 RecoveryDue absence_due(const Absence *absence, const RecoveryTerms *terms) {
@@ -132,8 +148,8 @@ RecoveryDue absence_due(const Absence *absence, const RecoveryTerms *terms) {
         const RecoveryDue usual = {absence->since + stretch(rest, terms->drift), PATIENCE_NONE};
         const Usec patient = max_of(absence->since, terms->regained) + stretch(RECOVERY_PATIENCE, terms->drift);
 
-        if (absence->volume) /* its machine has spoken, and so needs no time to come back */
-                return (RecoveryDue){absence->since + stretch(terms->after, terms->drift), PATIENCE_NONE};
+        if (terms->unreadable_since > 0)
+                return (RecoveryDue){due_when_unreadable(absence, terms, is_clean), PATIENCE_NONE};
         if (patient <= usual.at)
                 return usual;
         if (is_clean)

@@ -1,7 +1,8 @@
 #pragma once
 /*
  * For how long each machine has been without a registration, and when its data may be recovered. Every daemon keeps
- * this, since any may lead next. Data that its home cannot read counts as absent, too. A daemon that was not there to see a machine go assumes a power cut of all. Pure.
+ * this, since any may lead next. A daemon that was not there to see a machine go assumes a power cut of all. Data that its
+ * home cannot read counts as absent, too. Pure.
  */
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/copy-group.h"
@@ -33,11 +34,15 @@ void absences_follow(Absences *absences, const Registry *registry, Usec now);
 /* The absence of the group's home, or else the longest of one of its volumes. NULL: there is none. */
 const Absence *absences_find(const Absences *absences, const Registry *registry, const CopyGroup *group);
 
+/* The longest of one of its volumes, also if the home has gone since. NULL: there is none. */
+const Absence *absences_find_unreadable(const Absences *absences, const CopyGroup *group);
+
 typedef struct RecoveryTerms {
-        Usec after;    /* RecoverAfter= */
-        Usec ttl;      /* of the home's registration */
-        bool is_clean; /* the home has announced its shutdown */
-        Usec regained; /* when this daemon started, or last got the store back after an outage */
+        Usec after;            /* RecoverAfter= */
+        Usec ttl;              /* of the home's registration */
+        bool is_clean;         /* the home has announced its shutdown */
+        Usec regained;         /* when this daemon started, or last got the store back after an outage */
+        Usec unreadable_since; /* 0: the home could read the data for as long as it was there */
         unsigned drift;
 } RecoveryTerms;
 

@@ -55,8 +55,18 @@ static void test_reading_the_mirror_anew_does_not_end_the_patience(_unused_ void
                PATIENCE_OUTAGE);
 }
 
+static void test_switching_a_machine_with_a_failed_disk_off_delays_nothing(_unused_ void **state) {
+        RecoveryTerms terms = {
+                .after = 60 * SEC, .ttl = 18 * SEC, .unreadable_since = ENDED - 30 * SEC, .is_clean = true};
+
+        expect(&lost, terms, 30 * SEC, PATIENCE_NONE);
+        terms.unreadable_since = ENDED - 59 * SEC;
+        expect(&lost, terms, 19 * SEC, PATIENCE_NONE); /* its last lease is still valid */
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_switching_a_machine_with_a_failed_disk_off_delays_nothing),
                 cmocka_unit_test(test_time_counts_from_the_last_renewal),
                 cmocka_unit_test(test_time_never_ends_before_the_lease),
                 cmocka_unit_test(test_shutdown_gives_at_least_fifteen_minutes),
