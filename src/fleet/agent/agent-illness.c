@@ -284,8 +284,7 @@ static void judge(Agent *agent) {
 
         verdict.only_reports = state->only_reports;
         verdict.is_storeless = has_detour && verdict.disks & DISK_STORE;
-        if (verdict.ill)
-                state->signs.last_ill = agent->now;
+        signs_note_verdict(&state->signs, verdict.ill, agent->now);
         if (!(verdict.ill & ILLNESSES_OF_BROKEN_DISK))
                 string_list_deinit(&state->unsendable);
         if ((verdict.ill & -verdict.ill) != (state->verdict.ill & -state->verdict.ill)) /* the worst of each */

@@ -32,6 +32,9 @@ enum { STALLED_PARTS = 4 }; /* the stalls take at least this part of the time fr
 #define FLAPS_WITHIN (SEC * 5 * 60)
 #define FLAPPING_LASTS (60 * SEC)
 
+/* When a cause ends that several machines share, the first to notice must not get the work of the others. */
+#define STAYS_SUSPECTED (30 * SEC)
+
 typedef enum Degree {
         DEGREE_NONE,
         DEGREE_SUSPECTED,
@@ -191,6 +194,9 @@ Illness illness_judge(const Signs *signs, IllnessSet before, Usec now) {
         (void)add(&illness, (Finding){ILLNESS_PACKET_LOSS, judge_loss(signs, before)});
         (void)add(&illness, (Finding){ILLNESS_STALLING, judge_stalls(signs, now)});
         (void)add(&illness, (Finding){ILLNESS_FLAPPING, judge_flaps(signs, now)});
+        for (IllnessKind kind = 0; kind < ILLNESS_KINDS; kind++)
+                if (signs->last_had[kind] > 0 && now < signs->last_had[kind] + STAYS_SUSPECTED)
+                        illness.suspected |= ILLNESS_BIT(kind);
         illness.suspected &= ~illness.ill;
         illness.is_recovering = !illness.ill && signs->last_ill > 0 && now < signs->last_ill + ILLNESS_RECOVERY;
         return illness;

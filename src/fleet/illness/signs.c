@@ -107,3 +107,9 @@ void signs_note_stall(Signs *signs, Usec length, Usec now) {
         memmove(signs->stalls + 1, signs->stalls, (SIGN_STALLS - 1) * sizeof(*signs->stalls));
         signs->stalls[0] = (Stall){.end = now, .length = length};
 }
+
+void signs_note_verdict(Signs *signs, IllnessSet ill, Usec now) {
+        for (IllnessKind kind = 0; kind < ILLNESS_KINDS; kind++)
+                if (ill & ILLNESS_BIT(kind))
+                        signs->last_ill = signs->last_had[kind] = now;
+}

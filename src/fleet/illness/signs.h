@@ -43,7 +43,8 @@ typedef struct Signs {
         Usec losses[SIGN_LOSSES];  /* how long before its return the cluster has lost this machine, the newest first */
         Usec returned;             /* from the last of these, if there were so many; otherwise 0 */
 
-        Usec last_ill; /* 0: never */
+        Usec last_ill;                /* 0: never */
+        Usec last_had[ILLNESS_KINDS]; /* likewise, of each illness */
 } Signs;
 
 void signs_note_disks(Signs *signs, const DiskSamples *samples, Usec now);
@@ -53,6 +54,8 @@ void signs_note_engine(Signs *signs, EngineAnswer answer, const Error *problem, 
 void signs_note_echo(Signs *signs, const EchoRound *round, Usec renewed);
 
 void signs_note_stall(Signs *signs, Usec length, Usec now);
+
+void signs_note_verdict(Signs *signs, IllnessSet ill, Usec now);
 
 /* NULL: no such disk is probed. */
 const DiskSigns *signs_find_disk(const Signs *signs, uint64_t device);

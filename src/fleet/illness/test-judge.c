@@ -51,8 +51,7 @@ static void tick(Patient *patient) {
         signs_note_engine(&patient->signs, patient->engine, &problem, patient->now);
         signs_note_echo(&patient->signs, &patient->echo, patient->renewed);
         patient->verdict = illness_judge(&patient->signs, patient->verdict.ill, patient->now);
-        if (patient->verdict.ill)
-                patient->signs.last_ill = patient->now;
+        signs_note_verdict(&patient->signs, patient->verdict.ill, patient->now);
 }
 
 static void expect_no_illness_for(Patient *patient, unsigned seconds) {
@@ -260,7 +259,9 @@ static void test_a_machine_is_well_again_only_after_a_while(_unused_ void **stat
         patient.disk.write_error = EROFS;
         expect_illness_after(&patient, 1, ILLNESS_DISK_READ_ONLY);
         patient.disk.write_error = 0;
-        expect_no_illness_for(&patient, ILLNESS_RECOVERY / SEC - 1);
+        expect_no_illness_for(&patient, 29);
+        assert_int_equal(patient.verdict.suspected, ILLNESS_BIT(ILLNESS_DISK_READ_ONLY));
+        expect_no_illness_for(&patient, ILLNESS_RECOVERY / SEC - 30);
         assert_true(patient.verdict.is_recovering);
         tick(&patient);
         assert_true(illness_is_blank(&patient.verdict));
