@@ -20,9 +20,10 @@
 #define OVERLOAD_REMEMBERED (60 * MINUTE)
 #define FILLING_REMEMBERED (MINUTE * 24 * 60)
 
-/* After a move that has failed. With a bad disk the service is down anyway; otherwise each attempt may stop it. */
-#define RETRY_FOR_DISK (10 * USEC_PER_SEC)
+/* After a move that has failed. Each attempt may stop the service. */
+#define RETRY_FIRST (10 * USEC_PER_SEC)
 #define RETRY_MAX (10 * MINUTE)
+#define FAILURES_COUNT_FOR (60 * MINUTE)
 
 /* ---- records ---- */
 
@@ -139,20 +140,28 @@ static int move_unit(Engine *engine, Picture *picture, PictureUnit *unit, const 
 
 /* ---- units with data ---- */
 
-/* The pause doubles with each failure that the store still has. */
-static bool may_try_move(Engine *engine, const Fate *fate) {
-        RegistryTransfer *last = fate_find_move(engine->registry, fate->group.volumes.items[0]);
-        Usec pause = fate->harms & ILLNESSES_OF_DISK ? RETRY_FOR_DISK / 2 : RETRY_MAX;
+/* The pause doubles with each recent failure. IDs begin with their time, so a new leader counts the same ones. */
+static Usec find_pause(const Engine *engine, const char *volume) {
+        char oldest[COPY_ID_SIZE];
+        Usec pause = 0;
 
-        if (!last || !transfer_has_failed(&last->record))
-                return true;
+        copy_id_make(recorder_time(engine->registry) - (WallUsec)FAILURES_COUNT_FOR, 0, oldest);
         map_foreach (registry_transfers(engine->registry), entry) {
                 const Transfer *other = &((const RegistryTransfer *)entry->value)->record;
 
-                if (other->is_for_illness && other->step == STEP_FAILED &&
-                    json_object_get(other->volumes, fate->group.volumes.items[0]))
-                        pause = min_of(2 * pause, RETRY_MAX);
+                if (other->is_for_illness && transfer_has_failed(other) && json_object_get(other->volumes, volume) &&
+                    strcmp(other->id, oldest) >= 0)
+                        pause = pause == 0 ? RETRY_FIRST : min_of(2 * pause, RETRY_MAX);
         }
+        return pause;
+}
+
+static bool may_try_move(Engine *engine, const Fate *fate) {
+        RegistryTransfer *last = fate_find_move(engine->registry, fate->group.volumes.items[0]);
+        const Usec pause = find_pause(engine, fate->group.volumes.items[0]);
+
+        if (!last || !transfer_has_failed(&last->record))
+                return true;
         if (last->failed_since == 0)
                 last->failed_since = engine->now;
         if (engine->now >= last->failed_since + pause)
