@@ -20,6 +20,7 @@ sim_fleet_sources = files(
   'recovery-watch.c',
   'recovery.c',
   'schedules.c',
+  'stage.c',
   'transfers-watch.c',
   'transfers.c',
   'units.c',

@@ -48,6 +48,8 @@ const char *count_name(Count count) {
                 [COUNT_TRIALS] = "trials of new texts",
                 [COUNT_COPIES] = "copies made",
                 [COUNT_RECOVERIES] = "recoveries by themselves",
+                [COUNT_AILMENTS] = "ailments of machines",
+                [COUNT_TAKEOVERS] = "takeovers of a role",
                 [COUNT_SWITCHES] = "moves, rewinds and recoveries",
                 [COUNT_STEPS_HIT] = "faults in a step of a transfer",
                 [COUNT_ADDRESSES] = "starts in the cluster network",

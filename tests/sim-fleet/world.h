@@ -48,6 +48,8 @@ typedef struct Tenants Tenants;
 typedef struct Programs Programs;
 typedef struct Visitors Visitors;
 typedef struct Guards Guards;
+typedef struct Bodies Bodies;
+typedef struct Lock Lock;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -95,6 +97,8 @@ typedef enum Count {
         COUNT_SCHEDULED_RUNS,
         COUNT_VISITS,
         COUNT_RECOVERIES,
+        COUNT_AILMENTS,
+        COUNT_TAKEOVERS,
         COUNT_KINDS,
 } Count;
 
@@ -318,7 +322,9 @@ struct World {
         Truth *truth; /* NULL unless the seed is for transfers.c */
         Programs *programs; /* NULL unless the seed is for deploys.c */
         Visitors *visitors; /* likewise */
-        Guards *guards; /* NULL unless the seed is for recovery.c */
+        Guards *guards; /* NULL unless the seed is for recovery.c or illness.c */
+        Bodies *bodies; /* NULL unless the seed is for illness.c */
+        Lock *lock; /* likewise */
         bool copies_fail;
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
