@@ -39,7 +39,7 @@ static int fake_mark(VolumeDisk *base, const char *name, uint64_t generation, Er
         FakeVolumeDisk *disk = container_of(base, FakeVolumeDisk, base);
         FakeDirectory *directory = fake_volume_directory(disk, name);
 
-        if (disk->broken)
+        if (!fake_volume_disk_takes_writes(disk))
                 return error_set(error, -EIO, "cannot mark %s", name);
         if (generation > 0 && directory->content == VOLUME_NOTHING)
                 directory->content = VOLUME_EMPTY;
@@ -52,7 +52,7 @@ static int fake_mark(VolumeDisk *base, const char *name, uint64_t generation, Er
 static int fake_remember(VolumeDisk *base, const char *name, uint64_t generation, Error *error) {
         FakeVolumeDisk *disk = container_of(base, FakeVolumeDisk, base);
 
-        if (disk->broken)
+        if (!fake_volume_disk_takes_writes(disk))
                 return error_set(error, -EIO, "cannot note the generation of %s", name);
         fake_volume(disk, name)->seen = generation;
         return 0;

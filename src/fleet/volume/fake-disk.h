@@ -23,9 +23,14 @@ typedef struct FakeVolumeDisk {
         FakeVolume volumes[FAKE_VOLUMES_MAX];
         bool unmounted;
         bool broken; /* every call fails */
+        bool read_only;
 } FakeVolumeDisk;
 
 void fake_volume_disk_init(FakeVolumeDisk *disk);
+
+static inline bool fake_volume_disk_takes_writes(const FakeVolumeDisk *disk) {
+        return !disk->broken && !disk->read_only;
+}
 
 /* What the machine sees of the volume now. */
 FakeDirectory *fake_volume_directory(FakeVolumeDisk *disk, const char *name);
