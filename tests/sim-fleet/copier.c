@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "illness.h"
 #include "transfers.h"
 
 #define TEMPORARY (-EAGAIN)
@@ -103,6 +104,10 @@ static bool fills_volumes(const CopierJob *job) {
 static int read_source(CopierJob *job, json_t *stamps, Error *error) {
         const char *copy = fills_volumes(job) ? json_text(job->json, "copy") : "";
 
+        if (!*copy && !bodies_can_send(job->shelf->machine)) {
+                tell(job, json_pack("{sb}", "unreadable", true));
+                return error_set(error, -EIO, "a file cannot be read");
+        }
         for (size_t i = 0; i < GROUP_VOLUMES; i++) {
                 const FakeDirectory *directory = directory_of(job->shelf->machine, i);
                 const uint64_t stamp = *copy ? shelf_stamp(job->shelf, copy, group_volumes[i]) : directory->data;
@@ -123,6 +128,8 @@ static int ask(const CopierJob *job, Machine *holder, Error *error) {
                 return AGAIN;
         if (!holder->alive || holder->link.cut || own->link.cut || own->world->copies_fail)
                 return error_set(error, TEMPORARY, "the connection has broken");
+        if (!bodies_can_receive(holder))
+                return error_set(error, TEMPORARY, "the receiver cannot write");
         return registry_admit_intake(holder->registry, holder->id, own->id, request, error) < 0 ? TEMPORARY : AGAIN;
 }
 
@@ -319,6 +326,8 @@ static int take_step(CopierJob *job, Error *error) {
                 return error_set(error, TEMPORARY, "it was killed");
         if (str_equals(kind, "send"))
                 return send_step(job, error);
+        if (!bodies_can_tidy(job->shelf->machine))
+                return error_set(error, TEMPORARY, "the disk takes no writes");
         if (str_equals(kind, "aside"))
                 return aside_step(job);
         if (str_equals(kind, "standby")) {

@@ -6,6 +6,7 @@
 #include "fleet/timing.h"
 #include "applications.h"
 #include "events.h"
+#include "illness.h"
 #include "network.h"
 #include "programs.h"
 #include "recovery.h"
@@ -127,6 +128,10 @@ static bool is_in_use(void *userdata, const char *volume) {
         return agent_uses_volume(((Machine *)userdata)->agent, volume);
 }
 
+static void on_unreadable(void *userdata, const char *volume) {
+        agent_note_unreadable(((Machine *)userdata)->agent, volume);
+}
+
 static bool is_cut_off(void *userdata) {
         return ((Machine *)userdata)->partitioned;
 }
@@ -135,7 +140,7 @@ static void on_routes_changed(void *userdata) {
         visitors_routes_changed(userdata);
 }
 
-static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
+static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use, .unreadable = on_unreadable};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
 static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .is_cut_off = is_cut_off, .lingers = lingers, .is_misplaced = is_misplaced};
@@ -304,7 +309,7 @@ static void draw_stop(Machine *machine, const char *name, const char *verb, Fake
         if (unit != NOBODY && machine->running[unit])
                 watch_stop(machine, (size_t)unit);
         visitors_watch_stop(machine, name);
-        fake_supervisor_set_delay(machine->fake, operation, programs_stop_time(machine, name) + world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
+        fake_supervisor_set_delay(machine->fake, operation, programs_stop_time(machine, name) + bodies_stop_time(machine, name) + world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
 }
 
 static void watched_stop(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata) {
@@ -327,6 +332,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         network_watch_unit(machine, name, state);
         transfers_watch_unit(machine, name, state);
         guards_watch_unit(machine, name, state);
+        lock_watch_unit(machine, name, state);
         programs_watch_unit(machine, name, state);
         visitors_watch_unit(machine, name, state);
         if (machine->alive)
@@ -405,6 +411,8 @@ void machine_start_daemon(Machine *machine) {
         guards_daemon_starts(machine);
         events_daemon_starts(machine);
         programs_daemon_starts(machine);
+        bodies_daemon_starts(machine);
+        lock_daemon_starts(machine);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);
@@ -446,6 +454,7 @@ void machine_power_off(Machine *machine) {
         transfers_watch_power_off(machine);
         network_watch_power_off(machine);
         guards_watch_power_off(machine);
+        lock_watch_power_off(machine);
         programs_watch_power_off(machine);
         visitors_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");

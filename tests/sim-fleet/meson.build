@@ -1,5 +1,6 @@
 sim_fleet_sources = files(
   'applications.c',
+  'bodies.c',
   'command.c',
   'copier.c',
   'deploys.c',
@@ -8,8 +9,10 @@ sim_fleet_sources = files(
   'events.c',
   'failover.c',
   'faults.c',
+  'illness.c',
   'link-stream.c',
   'link.c',
+  'lock.c',
   'machine.c',
   'main.c',
   'network.c',
@@ -37,5 +40,6 @@ sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: sour
 test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 120)
 test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-recovery', sim_fleet, args: ['--recovery', '--seeds', '1-1'], suite: 'unit', timeout: 120)
+test('sim-illness', sim_fleet, args: ['--illness', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 # This seed cuts the old home off in the middle of a move.
 test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)

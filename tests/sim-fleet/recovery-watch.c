@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "fleet/copy/keep.h"
+#include "illness.h"
 #include "network.h"
 #include "recovery.h"
 
@@ -177,10 +178,12 @@ static void check_recovery(World *world, const Transfer *transfer) {
         const Kernel *home = &world->guards->kernels[world_machine(world, transfer_former_home(transfer))];
 
         world_count(world, COUNT_RECOVERIES);
-        if (world->now < home->renewed + world->guards->recover_after)
+        if (transfer->is_for_illness)
+                bodies_check_recovery(home->machine, world->guards->recover_after);
+        else if (world->now < home->renewed + world->guards->recover_after)
                 world_violate(world, "a recovery comes %.1f s after the last renewal",
                               (double)(world->now - home->renewed) / 1e6);
-        if (home->patient_since > 0 && world->now < home->patient_since + PATIENCE)
+        if (!transfer->is_for_illness && home->patient_since > 0 && world->now < home->patient_since + PATIENCE)
                 world_violate(world, "a recovery comes %.1f s after a shutdown or an outage",
                               (double)(world->now - home->patient_since) / 1e6);
         if (world_machine(world, transfer->to) >= VOTERS)

@@ -138,6 +138,8 @@ static void write_rows(Machine *machine) {
 
         if (!machine->world->guards) /* a fenced machine may write what it likes */
                 check_is_alone(machine);
+        if (!fake_volume_disk_takes_writes(&machine->disk) && machine->world->bodies)
+                return;
         if (!life || life->moved_on) {
                 world_violate(machine->world, "a unit on %.4s writes to data that is not the volume's", machine->id);
                 return;

@@ -45,6 +45,7 @@ def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, c
                                               ("fleet", "fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"]),
                                               ("app", "deploys", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 2}", "--deploys"]),
                                               ("data", "recovery", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 3}", "--recovery"]),
+                                              ("fleet", "illness", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 6}", "--illness"]),
                                               ("cluster", "faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
         if features is None or feature in features:
             run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
