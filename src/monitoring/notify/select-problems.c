@@ -201,7 +201,7 @@ static void find_unknown(Looking *looking) {
         json_array_foreach (json_object_get(looking->report, "machines"), i, item) {
                 const char *id = identify(looking, json_text(item, "name"));
 
-                if (!is_among("down unknown no-fleet", json_text(item, "state")))
+                if (!is_among("down unknown no-fleet no-store", json_text(item, "state")))
                         continue;
                 add_unknown(looking, "disk", id);
                 add_unknown(looking, "memory", id);

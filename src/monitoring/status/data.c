@@ -33,15 +33,16 @@ static MachineLabel label_of(const Judge *judge, const json_t *place) {
         return copies_place(&judge->names, place);
 }
 
+/* A machine without its store may run, and still have lost its registration. */
 static bool is_down(const Judge *judge, const char *id) {
-        const json_t *machine;
-        size_t i;
+        const json_t *machine = json_find(judge->machines, "id", id);
+        const char *state = json_text(machine, "state");
 
-        json_array_foreach (judge->machines, i, machine)
-                if (str_equals(json_text(machine, "id"), id))
-                        return str_equals(json_text(machine, "state"), "down") ||
-                               str_equals(json_text(machine, "state"), "no-fleet");
-        return *id;
+        if (!machine)
+                return *id;
+        if (str_equals(state, "no-store"))
+                return !json_flag(json_find(json_object_get(judge->fleet, "machines"), "id", id), "present");
+        return str_equals(state, "down") || str_equals(state, "no-fleet");
 }
 
 static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {

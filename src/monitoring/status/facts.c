@@ -20,6 +20,7 @@
 #include "data/offsite/notes.h"
 #include "monitoring/notify/records.h"
 #include "monitoring/status/backup-record.h"
+#include "monitoring/status/fleet-ports.h"
 #include "monitoring/status/model/fact.h"
 #include "monitoring/status/report.h"
 #include "monitoring/status/ways.h"
@@ -495,6 +496,7 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
             (r >= 0 || !has_daemon(host, "fleet", "wanted")))
                 return r < 0 ? -ENOENT : -ENOMEM;
         gathering.system = system;
+        gathering.lacks_memory |= fleet_ports_knock(json_object_get(facts, "cluster")) < 0;
         if (host ? has_daemon(host, "fleet", "answers") : status.voters_answering > 0) {
                 if (add_fleet(&gathering, probes, &trouble) < 0)
                         record(&gathering, FACT_FLEET, NULL, -EIO, &trouble);

@@ -36,7 +36,7 @@ static const char *find_state(const json_t *facts, const json_t *member, const j
         const bool has_store = member && !str_equals(json_text(member, "role"), "worker");
 
         if (has_store && !json_flag(member, "answers"))
-                return usage ? "no-store" : "down";
+                return usage || json_flag(member, "fleetListens") ? "no-store" : "down";
         /* A worker behind NAT answers nobody, and neither does a machine without --serve-logs. */
         if (!is_registered && !usage && !json_flag(member, "answers"))
                 return member || is_current ? "down" : "unknown";

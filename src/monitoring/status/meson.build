@@ -9,6 +9,7 @@ status_sources = files(
   'entrance.c',
   'facts.c',
   'firewalls.c',
+  'fleet-ports.c',
   'gaps.c',
   'images.c',
   'machines.c',

@@ -4,7 +4,8 @@
  * the facts have the members of monitoring/status/model/fact.h and these, of which each may be missing:
  *
  *     now         seconds since 1970
- *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, absence, answers and votes
+ *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, absence, answers and votes,
+ *                 and fleetListens as fleet-ports.h says
  *     services    those of all applications, as base/service-names.h lists them
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  */

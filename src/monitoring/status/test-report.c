@@ -169,6 +169,16 @@ static void test_one_daemon_that_is_down_is_not_a_machine_that_is_off(void **sta
         assert_string_equal(json_text(item(report, "machines", 2), "state"), "no-fleet");
 }
 
+static void test_a_voter_whose_fleet_listens_is_not_off(void **state) {
+        json_auto_t *facts = healthy(3);
+
+        (void)state;
+        unplug(facts, 2);
+        set(registration(facts, 2), "present", json_false());
+        set(member(facts, 2), "fleetListens", json_true());
+        expect_only(facts, "daemon(m3) no-margin()");
+}
+
 static void test_a_worker_behind_nat_is_up_while_it_is_registered(void **state) {
         json_auto_t *facts = healthy(4);
 
@@ -756,6 +766,7 @@ int main(void) {
                 cmocka_unit_test(test_five_voters_have_a_margin_after_one_failure),
                 cmocka_unit_test(test_without_a_majority_nobody_is_told_to_remove_a_machine),
                 cmocka_unit_test(test_one_daemon_that_is_down_is_not_a_machine_that_is_off),
+                cmocka_unit_test(test_a_voter_whose_fleet_listens_is_not_off),
                 cmocka_unit_test(test_a_worker_behind_nat_is_up_while_it_is_registered),
                 cmocka_unit_test(test_members_without_recorded_ids_are_found_by_address),
                 cmocka_unit_test(test_a_fleet_on_a_foreign_store_is_judged_by_its_registration),

@@ -149,6 +149,21 @@ def test_a_daemon_that_is_stopped(hosts: Hosts) -> None:
     wait_for(hosts[0])
 
 
+def test_a_voter_whose_store_has_died_is_not_called_off(hosts: Hosts) -> None:
+    def is_registered() -> bool:
+        return hosts[1].id in hosts[0].ok("fleetctl", "list-machines", "--full")
+
+    hosts[1].sh("mount --bind /bin/false $(readlink /proc/$(systemctl show --property=MainPID --value faering-store)/exe)")
+    hosts[1].ok("systemctl", "kill", "--signal=KILL", "faering-store")
+    wait_until("its registration has expired, so that no fleet passes a question on to it", lambda: not is_registered())
+    assert hosts[1].is_active("faering-fleet")
+    screen = said(hosts[0], "status")
+    hosts[1].sh("umount $(grep -o '/[^ ]*/faering-store ' /proc/mounts); systemctl reset-failed faering-store; systemctl start faering-store")
+    assert "birch runs, but its store does not answer" in screen and "Switch it on" not in screen, screen
+    assert re.search(r"^birch .* no-store ", screen, re.M)
+    wait_for(hosts[0])
+
+
 def test_one_machine_is_off_and_then_two(hosts: Hosts) -> None:
     host = hosts[0]
     hosts[2].pull_plug()
