@@ -12,6 +12,15 @@ static const json_t *volumes_of(const json_t *facts) {
         return json_object_get(json_object_get(facts, "volumes"), "volumes");
 }
 
+const json_t *judge_find_volume(const Judge *judge, const char *name) {
+        return json_find(volumes_of(judge->facts), "name", name);
+}
+
+bool judge_is_data_lost(const json_t *volume) {
+        return str_equals(json_text(volume, "harm"), "unreadable") ||
+               (*json_text(volume, "machine") && !json_flag(volume, "present"));
+}
+
 /* A group has its copies in common, so one volume speaks for it: the first that has something to say. */
 static bool speaks_for_group(const json_t *volume, json_t *spoken) {
         const char *first =
@@ -59,6 +68,8 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
 }
 
 static char *advise_on_copy(const json_t *volume) {
+        if (judge_is_data_lost(volume)) /* no copy can be made, and the problem of its machine says what to do */
+                return strdup("");
         if (!*json_text(volume, "copyProblem") && copies_go_only_to(volume, json_text(volume, "machine")) &&
             copies_spare(volume, &(StringList){0}))
                 return strdup("Newer copies lie beside the data. " COPIES_NAME_ANOTHER);

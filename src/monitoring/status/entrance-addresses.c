@@ -30,9 +30,11 @@ static void judge_address(Judge *judge, const char *address, const json_t *summa
                                   strdup("Its script may take 30 seconds."));
         else
                 judge_add_note(judge, "%s holds the address %s.", json_item(holders, 0), address);
-        for (size_t i = 0; i < json_array_size(problems); i++)
+        for (size_t i = 0; i < json_array_size(problems); i++) {
                 judge_add_problem(judge, PROBLEM_ENTRANCE, address,
                                   str_printf("The address %s: %s.", address, json_item(problems, i)), strdup(""));
+                judge_amend_impact(judge, IMPACT_PERSON); /* an address without a holder is reported above */
+        }
         if (*join(json_object_get(summary, "awaited"), &awaited))
                 judge_add_note(judge, "Not ready for the address %s, while starting or on an older release: %s.",
                                address, text_of(&awaited));

@@ -37,12 +37,14 @@ static void judge_unreadable(Judge *judge, Fact fact) {
                 judge_add_problem(judge, PROBLEM_UNREADABLE, info->name, take_ptr(text), strdup(ADVICE));
         else
                 judge_add_note(judge, "%s", text);
+        if (fact == FACT_ENTRANCE) /* nothing says that the entrance itself fails */
+                judge_amend_impact(judge, IMPACT_PERSON);
 }
 
 static const char *why_unanswered(const Judge *judge, Fact fact, const json_t *machine) {
         const Slice state = slice_from(json_text(machine, "state"));
 
-        if (!judge->has_majority || slice_find_word(slice_from("up cordoned draining"), ' ', state) < 0)
+        if (!judge->has_majority || slice_find_word(slice_from("up ill cordoned draining"), ' ', state) < 0)
                 return "";
         return json_text(fact_failures(judge->facts, fact), json_text(machine, "id"));
 }

@@ -19,6 +19,30 @@ typedef struct Judge {
 void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char *text, char *next);
 void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 
+/* Replaces the impact of the problem that was added last, where only its author knows better than its kind's row. */
+void judge_amend_impact(Judge *judge, Impact impact);
+
+/* Borrowed from the facts, or NULL. */
+const json_t *judge_find_volume(const Judge *judge, const char *name);
+
+/* Whether the volume's home is away, or cannot read the data. */
+bool judge_is_data_lost(const json_t *volume);
+
+/* Adds a problem for each ill machine, and a note for each that recovers. */
+void judge_ill_machines(Judge *judge);
+
+/* Decides from the facts whether each problem affects visitors and needs a person. It comes after all that add problems. */
+void judge_impacts(Judge *judge);
+
+/* Marks the problems that follow from an illness, and puts them after it. It comes after judge_impacts(). */
+void judge_consequences(Judge *judge);
+
+/* Whether both units are instances of one template, or the same unit. */
+bool judge_is_same_service(const char *unit, const char *other);
+
+/* Whether visitors notice that the unit does not work. `row` has its "unit" and "application". */
+bool judge_is_missed(const Judge *judge, const json_t *row);
+
 /* Why a machine that seems to work has not answered at fleet's port. Empty if it has, or if its absence is reported. */
 const char *judge_why_unreached(const Judge *judge, const json_t *machine);
 

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "base/machine-names.h"
+#include "monitoring/status/ill-machine.h"
 #include "monitoring/status/report.h"
 
 bool report_has_majority(const json_t *facts) {
@@ -34,9 +35,11 @@ static const char *find_state(const json_t *facts, const json_t *member, const j
         const bool is_current = json_flag(fleet, "current") && report_has_majority(facts);
         const bool is_registered = is_current && json_flag(registration, "present");
         const bool has_store = member && !str_equals(json_text(member, "role"), "worker");
+        const bool is_ill = ill_machine_read(fleet, json_object_get(registration, "illness")).illnesses != 0;
 
+        /* A machine that stalls may miss both questions, but it keeps its registration. */
         if (has_store && !json_flag(member, "answers"))
-                return usage || json_flag(member, "fleetListens") ? "no-store" : "down";
+                return usage || json_flag(member, "fleetListens") || (is_registered && is_ill) ? "no-store" : "down";
         /* A worker behind NAT answers nobody, and neither does a machine without --serve-logs. */
         if (!is_registered && !usage && !json_flag(member, "answers"))
                 return member || is_current ? "down" : "unknown";
@@ -46,7 +49,7 @@ static const char *find_state(const json_t *facts, const json_t *member, const j
                 return "rebooting";
         if (registration && !str_equals(json_text(registration, "state"), "active"))
                 return json_text(registration, "state");
-        return "up";
+        return is_ill ? "ill" : "up";
 }
 
 /* A nearly full one, or else the one with the least room. */
@@ -76,20 +79,22 @@ static json_t *make_row(const json_t *facts, const MachineNames *names, const js
                               : *id                              ? label.text
                                                                  : address;
         const char *role = member ? json_text(member, "role") : json_object_get(facts, "cluster") ? "worker" : "";
-        const json_t *absent = !json_flag(member, "answers") && !str_equals(state, "up") ? member : NULL;
+        const bool is_there = str_equals(state, "up") || str_equals(state, "ill");
+        const json_t *absent = !json_flag(member, "answers") && !is_there ? member : NULL;
 
         if (str_equals(state, "down") && str_equals(role, "leader")) /* the others have not noticed it yet */
                 role = "voter";
-        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:s, s:b, s:O?, s:O?, s:O*}",
-                         "name", name, "id", id, "address", address, "role", role, "state", state, "version",
-                         runs && *json_text(registration, "version") ? json_text(registration, "version") : NULL,
-                         "units", runs ? json_object_get(registration, "units") : NULL, "load",
-                         json_object_get(usage, "load"), "cpus", json_object_get(usage, "cpus"), "disk",
-                         find_fullest_disk(usage), "why", json_text(absent, "state"), "absence",
-                         json_text(absent, "absence"), "listed", member != NULL, "metadata",
-                         json_object_get(registration, "metadata"), "diskFull",
-                         runs ? json_object_get(registration, "diskFull") : NULL, "voteOnly",
-                         json_object_get(registration, "voteOnly"));
+        return json_pack(
+                "{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:s, s:b, s:O?, s:O?, s:O*, s:O*}",
+                "name", name, "id", id, "address", address, "role", role, "state", state, "version",
+                runs && *json_text(registration, "version") ? json_text(registration, "version") : NULL, "units",
+                runs ? json_object_get(registration, "units") : NULL, "load", json_object_get(usage, "load"), "cpus",
+                json_object_get(usage, "cpus"), "disk", find_fullest_disk(usage), "why", json_text(absent, "state"),
+                "absence", json_text(absent, "absence"), "listed", member != NULL, "metadata",
+                json_object_get(registration, "metadata"), "diskFull",
+                runs ? json_object_get(registration, "diskFull") : NULL, "voteOnly",
+                json_object_get(registration, "voteOnly"), "illness",
+                runs ? json_object_get(registration, "illness") : NULL);
 }
 
 static int collect_names(const json_t *facts, MachineNames *names) {

@@ -192,17 +192,21 @@ void judge_network(Judge *judge) {
                 judge_links(judge, id, links);
         if (json_int(network, "units") == 0)
                 return;
-        if (*json_text(network, "problem") || json_int(network, "unreadable") > 0)
+        if (*json_text(network, "problem") || json_int(network, "unreadable") > 0) {
                 judge_add_problem(judge, PROBLEM_NETWORK, "",
                                   str_printf("The cluster network cannot change: %s.",
                                              *json_text(network, "problem")
                                                      ? json_text(network, "problem")
                                                      : "some keys below network/ are of a later release"),
                                   strdup("Bring all machines to the release that has written them."));
-        if (json_int(network, "names") >= json_int(network, "namesMax"))
+                judge_amend_impact(judge, IMPACT_PERSON); /* what runs keeps its addresses and names */
+        }
+        if (json_int(network, "names") >= json_int(network, "namesMax")) {
                 judge_add_problem(
                         judge, PROBLEM_NETWORK, "",
                         str_printf("The range %s has no addresses left for names.", json_text(network, "range")),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
+                judge_amend_impact(judge, IMPACT_PERSON);
+        }
         judge_tunnels(judge);
 }

@@ -29,6 +29,12 @@ void judge_add_problem(Judge *judge, ProblemKind kind, const char *subject, char
         free(next);
 }
 
+void judge_amend_impact(Judge *judge, Impact impact) {
+        json_t *last = json_array_get(judge->problems, json_array_size(judge->problems) - 1);
+
+        judge->lacks_memory |= impact_write(last, impact) < 0;
+}
+
 void judge_add_note(Judge *judge, const char *format, ...) {
         json_auto_t *note = NULL;
         va_list args;
@@ -245,9 +251,9 @@ static void judge_vote_only(Judge *judge) {
                 if (release_is_before(json_text(machine, "version"), "0.4"))
                         older = machine;
         json_array_foreach (judge->machines, i, machine) {
-                const char *name = json_text(machine, "name");
+                const char *name = json_text(machine, "name"), *state = json_text(machine, "state");
 
-                if (older && json_flag(machine, "voteOnly") && str_equals(json_text(machine, "state"), "up"))
+                if (older && json_flag(machine, "voteOnly") && (str_equals(state, "up") || str_equals(state, "ill")))
                         judge_add_problem(
                                 judge, PROBLEM_MIXED_VERSIONS, name,
                                 str_printf("%s only votes, but the release on %s does not know that. It may "
@@ -363,6 +369,7 @@ static void judge_all(Judge *judge) {
         judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
         judge->lacks_memory |= notify_records_note(json_object_get(judge->facts, "notify"),
                                                    json_int(judge->facts, "now"), judge->notes) < 0;
+        judge_impacts(judge);
 }
 
 json_t *report_list_obstacles(const json_t *facts) {

@@ -48,6 +48,7 @@ static void judge_lost_jobs(Judge *judge, const json_t *volume, const char *grou
                                      "so a migration may be missing.",
                                      group, text_of(&lost.names)),
                           str_printf("\"%s\" repeats that run, and ends this problem.", text_of(&lost.command)));
+        judge_amend_impact(judge, IMPACT_BOTH);
 }
 
 static void note_recovered(Judge *judge, const json_t *volume, const char *group, const json_t *recovered) {
@@ -64,6 +65,20 @@ static void note_recovered(Judge *judge, const json_t *volume, const char *group
                                                                "volume", json_text(volume, "name"), "text", named)) < 0;
 }
 
+static char *advise_on_held(const Judge *judge, const json_t *volume) {
+        const json_t *home = json_find(judge->machines, "id", json_text(volume, "machine"));
+        const char *name = json_text(volume, "name");
+
+        if (json_flag(volume, "present") && !copies_spare(volume, &(StringList){0}))
+                return strdup("It goes on if that is settled.");
+        if (json_flag(volume, "present") || str_starts_with(json_text(home, "state"), "no-")) /* the home runs */
+                return str_printf("It goes on if that is settled. Otherwise run \"faering volume recover %s\".",
+                                  shell_word(name).text);
+        return str_printf("It goes on if that is settled. Otherwise start %s again, or run \"faering volume recover "
+                          "%s\".",
+                          copies_place(&judge->names, volume).text, shell_word(name).text);
+}
+
 void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool is_transferred) {
         const json_t *recovery = json_object_get(volume, "recovery"), *recovered;
         const char *name = json_text(volume, "name");
@@ -75,13 +90,10 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                 return;
         if (judge_has_ended(judge, volume))
                 return;
-        if (has_state(volume, "held") && !json_flag(volume, "present"))
-                judge_add_problem(
-                        judge, PROBLEM_RECOVERY, name,
-                        str_printf("The recovery of %s is held back: %s.", group, json_text(recovery, "why")),
-                        str_printf("It goes on if that is settled. Otherwise start %s again, or run \"faering "
-                                   "volume recover %s\".",
-                                   copies_place(&judge->names, volume).text, shell_word(name).text));
+        if (has_state(volume, "held") && (!json_flag(volume, "present") || judge_is_data_lost(volume)))
+                judge_add_problem(judge, PROBLEM_RECOVERY, name,
+                                  str_printf("The recovery of %s is held back: %s.", group, json_text(recovery, "why")),
+                                  advise_on_held(judge, volume));
         else if (has_state(volume, "held"))
                 judge_add_problem(judge, PROBLEM_RECOVERY, name,
                                   str_printf("The data of %s could not recover by itself now: %s.", group,
@@ -89,9 +101,11 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                                   strdup("After a deploy, a move or a recovery, that lasts until the services are "
                                          "healthy and have been copied. If it lasts longer, remove the cause that is "
                                          "named above."));
-        else if (*json_text(recovery, "slow"))
+        else if (*json_text(recovery, "slow")) {
                 judge_add_problem(judge, PROBLEM_RECOVERY, name,
                                   str_printf("A recovery of %s would first have to duplicate its copy: %s.", group,
                                              json_text(recovery, "slow")),
                                   strdup("It would still work, but take longer."));
+                judge_amend_impact(judge, IMPACT_NONE);
+        }
 }

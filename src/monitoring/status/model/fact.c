@@ -87,15 +87,12 @@ void facts_replace_probes(json_t *facts, const json_t *from) {
         }
 }
 
-/* Without a majority no version can be read, but fleet still knows the application of a unit in trouble. */
-int facts_list_services(const json_t *facts, StringList *services) {
+/* Each row has "unit" and "application". */
+static int add_services_of(const json_t *rows, StringList *services) {
         const json_t *item;
         size_t i;
 
-        json_array_foreach (json_object_get(facts, "services"), i, item)
-                if (string_list_add(services, json_as_text(item)) < 0)
-                        return -ENOMEM;
-        json_array_foreach (json_object_get(json_object_get(facts, "fleet"), "troubles"), i, item) {
+        json_array_foreach (rows, i, item) {
                 const char *application = json_text(item, "application"), *unit = json_text(item, "unit");
                 const size_t start = strlen(application) + 1, end = strcspn(unit, "@");
                 _cleanup_free_ char *service = NULL;
@@ -107,6 +104,20 @@ int facts_list_services(const json_t *facts, StringList *services) {
                         return -ENOMEM;
         }
         return 0;
+}
+
+/* Without a majority no version can be read, but fleet still knows the application of a unit in trouble. */
+int facts_list_services(const json_t *facts, StringList *services) {
+        const json_t *fleet = json_object_get(facts, "fleet"), *item;
+        size_t i;
+
+        json_array_foreach (json_object_get(facts, "services"), i, item)
+                if (string_list_add(services, json_as_text(item)) < 0)
+                        return -ENOMEM;
+        json_array_foreach (json_object_get(fleet, "machines"), i, item)
+                if (add_services_of(json_object_get(json_object_get(item, "illness"), "work"), services) < 0)
+                        return -ENOMEM;
+        return add_services_of(json_object_get(fleet, "troubles"), services);
 }
 
 bool facts_are_expected(const json_t *facts) {
