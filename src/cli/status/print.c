@@ -46,9 +46,23 @@ static void print_wrapped(const char *lead, const char *text, size_t width) {
         (void)putchar('\n');
 }
 
-/* A hundred failed units must not push the machines off the screen. */
+static bool is_consequence(const json_t *problem) {
+        return json_object_get(problem, "cause");
+}
+
+static json_int_t count_up(json_t *counts, const char *kind) {
+        const json_int_t count = json_int(counts, kind) + 1;
+
+        (void)json_object_set_new(counts, kind, json_integer(count));
+        return count;
+}
+
+/*
+ * A hundred failed units must not push the machines off the screen. Consequences are counted apart, so that they hide no
+ * problem with another cause. Each illness is shown, since its consequences would otherwise stand below another.
+ */
 static void print_problems(const json_t *problems, const ReportStyle *style) {
-        json_auto_t *counts = json_object();
+        json_auto_t *own = json_object(), *following = json_object(), *hidden = json_object();
         _cleanup_buffer_ Buffer others = BUFFER_INIT;
         const json_t *problem;
         const char *kind;
@@ -56,20 +70,22 @@ static void print_problems(const json_t *problems, const ReportStyle *style) {
         size_t i;
 
         json_array_foreach (problems, i, problem) {
-                const json_int_t before = json_int(counts, json_text(problem, "kind"));
+                const bool follows = is_consequence(problem);
 
-                (void)json_object_set_new(counts, json_text(problem, "kind"), json_integer(before + 1));
-                if (before >= SHOWN_OF_A_KIND && !style->all)
+                kind = json_text(problem, "kind");
+                if (count_up(follows ? following : own, kind) > SHOWN_OF_A_KIND && !style->all &&
+                    !str_equals(kind, "ill")) {
+                        (void)count_up(hidden, kind);
                         continue;
-                print_wrapped("! ", json_text(problem, "text"), style->width);
+                }
+                print_wrapped(follows ? "  - " : "! ", json_text(problem, "text"), style->width);
                 if (*json_text(problem, "next"))
-                        print_wrapped("  ", json_text(problem, "next"), style->width);
+                        print_wrapped(follows ? "    " : "  ", json_text(problem, "next"), style->width);
         }
-        json_object_foreach (counts, kind, count)
-                if (json_integer_value(count) > SHOWN_OF_A_KIND)
-                        (void)buffer_printf(&others, "%s%lld %s", buffer_length(&others) > 0 ? ", " : "",
-                                            json_integer_value(count) - SHOWN_OF_A_KIND, kind);
-        if (buffer_length(&others) > 0 && !style->all)
+        json_object_foreach (hidden, kind, count)
+                (void)buffer_printf(&others, "%s%lld %s", buffer_length(&others) > 0 ? ", " : "",
+                                    json_integer_value(count), kind);
+        if (buffer_length(&others) > 0)
                 printf("! There are more: %s. \"faering status --all\" shows them.\n", buffer_string(&others) ?: "");
 }
 
@@ -187,9 +203,10 @@ static void print_events(const json_t *events, size_t width) {
 void report_print(const json_t *report, const ReportStyle *style) {
         const char *name = json_text(json_object_get(report, "cluster"), "name");
         const json_t *problems = json_object_get(report, "problems"), *note;
-        const size_t count = json_array_size(problems);
-        size_t i;
+        size_t count = 0, i;
 
+        for (i = 0; i < json_array_size(problems); i++)
+                count += !is_consequence(json_array_get(problems, i));
         printf(*name ? "Cluster \"%s\"" : "The cluster%s", name);
         if (count == 0)
                 printf(" is all right.\n");

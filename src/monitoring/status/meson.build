@@ -1,5 +1,6 @@
 status_sources = files(
   'backup-record.c',
+  'consequences.c',
   'costs.c',
   'daemons.c',
   'data.c',
@@ -12,6 +13,7 @@ status_sources = files(
   'fleet-ports.c',
   'gaps.c',
   'ill-machine.c',
+  'ill-problems.c',
   'images.c',
   'impact.c',
   'machines.c',

@@ -334,6 +334,7 @@ static void judge_all(Judge *judge) {
         judge->lacks_memory |= report_add_names(judge->facts, judge->machines, &judge->names) < 0;
         judge->lacks_memory |= facts_list_services(judge->facts, &judge->services) < 0;
 
+        judge_ill_machines(judge);
         judge_disks(judge, DISKS_WITHOUT_DAEMON);
         judge_majority(judge);
         judge_daemons(judge);
@@ -370,6 +371,7 @@ static void judge_all(Judge *judge) {
         judge->lacks_memory |= notify_records_note(json_object_get(judge->facts, "notify"),
                                                    json_int(judge->facts, "now"), judge->notes) < 0;
         judge_impacts(judge);
+        judge_consequences(judge);
 }
 
 json_t *report_list_obstacles(const json_t *facts) {
