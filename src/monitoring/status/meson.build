@@ -33,5 +33,5 @@ status_dependencies = [drill_dep, offsite_dep, notify_dep, entrance_dep]
 libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
 status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
 
-unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['firewalls', 'next-attempt', 'report']}]
+unit_tests += [{'folder': 'monitoring/status', 'dependencies': [status_dep], 'names': ['firewalls', 'illness', 'next-attempt', 'report']}]
 fuzzers += [{'name': 'offsite', 'dependencies': [status_dep]}]
