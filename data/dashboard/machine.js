@@ -55,7 +55,7 @@ export function machinePage(name) {
       ['cordoned', 'draining'].includes(machine.state) && actionButton('Uncordon', name, 'machine uncordon', [argument]),
       isThere && machine.state !== 'draining' && actionButton('Drain', name, 'machine drain', [argument]),
     ], badge(machine.state)),
-    attentionCard(view.report.problems.filter(problem => problem.subject === name)),
+    attentionCard(view.report.problems.filter(problem => problem.subject === name || problem.cause === name)),
     isThere && [
       h('div.card.large', null, gauges(machine)),
       h('div.columns', null,

@@ -10,7 +10,7 @@ import {clock, count} from './format.js';
 import {logsPage, settleLog} from './logs.js';
 import {machinePage} from './machine.js';
 import {machinesPage} from './machines.js';
-import {overviewPage} from './overview.js';
+import {countProblems, overviewPage} from './overview.js';
 import {badge, empty, heading, loading, muted, remark, route, sentence} from './parts.js';
 import {beginDrawing, followCluster, redraw, state, view} from './state.js';
 import {unitPage} from './unit.js';
@@ -65,7 +65,7 @@ function doubt() {
 
 function summary() {
   if (state.lost) return badge('disconnected', 'bad');
-  if (view.report?.problems.length > 0) return badge(count(view.report.problems.length, 'problem'), 'warn');
+  if (view.report?.problems.length > 0) return badge(count(countProblems(view.report.problems), 'problem'), 'warn');
   return view.surveyed ? badge('all right', 'good') : badge('connecting', 'busy');
 }
 
@@ -93,7 +93,7 @@ function draw() {
   followCluster();
   const [path, ...names] = readRoute(), page = PAGES.find(one => one.path === path), warning = doubt();
   const key = path === 'logs' ? path : location.hash; // Choosing another log keeps the filter and the focus.
-  const problems = view.report?.problems.length;
+  const problems = countProblems(view.report?.problems ?? []);
   if (key !== shown) state.inputs = {};
   const content = !view.report ? !state.lost && loading()
     : page?.draw(...names) ?? [heading('Not found'), h('div.card', null, empty('The dashboard has no such page.'))];

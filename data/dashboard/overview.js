@@ -9,16 +9,35 @@ import {state, view} from './state.js';
 import {survivalCard} from './survival.js';
 import {unitsOn} from './units.js';
 
-/** @param {Problem} problem */
-function problemRow({kind, subject, text, next}) {
-  const href = routeOfSubject(subject);
-  return remark(toneOf(kind), sentence(text), next && sentence(next), href && h('a.button', {href, 'aria-label': `Show ${subject}`}, 'Show'));
+/**
+ * A page that shows a consequence without its cause treats it as a problem of its own.
+ * @param {Problem} problem
+ * @param {Problem[]} shown
+ */
+function follows({cause}, shown) {
+  return shown.some(({kind, subject}) => kind === 'ill' && subject === cause);
+}
+
+/** @param {Problem[]} problems */
+export function countProblems(problems) {
+  return problems.filter(problem => !follows(problem, problems)).length;
+}
+
+/**
+ * @param {Problem} problem
+ * @param {Problem[]} shown
+ */
+function problemRow(problem, shown) {
+  const {kind, subject, text, next, cause} = problem, href = routeOfSubject(subject), isBelow = follows(problem, shown);
+  const more = cause && !isBelow ? [next && [sentence(next), ' '], 'This follows from the illness of ', link('machines', cause), '.'] : next && sentence(next);
+  const row = remark(toneOf(kind), sentence(text), more, href && h('a.button', {href, 'aria-label': `Show ${subject}`}, 'Show'));
+  return isBelow ? h('div.consequence', null, row) : row;
 }
 
 /** @param {Problem[]} problems */
 export function attentionCard(problems) {
-  return problems.length > 0 && card('Needs attention', firstOf('problems', problems, 6, some => some.map(problemRow)),
-    badge(count(problems.length, 'problem'), 'warn'));
+  return problems.length > 0 && card('Needs attention', firstOf('problems', problems, 6, some => some.map(problem => problemRow(problem, problems))),
+    badge(count(countProblems(problems), 'problem'), 'warn'));
 }
 
 function allWell() {

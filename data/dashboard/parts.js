@@ -11,7 +11,7 @@ const TONES = {
   idle: {path: 'M8 1.5a6.5 6.5 0 1 0 .01 0M5.2 8h5.6', words: 'stopped scheduled none inactive'},
   warn: {path: 'M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.01', words: ''},
   bad: {path: 'M5.3 1.5h5.4l3.8 3.8v5.4l-3.8 3.8H5.3l-3.8-3.8V5.3zM6 6l4 4M10 6l-4 4',
-    words: 'down failed failing crashing unhealthy unplaced missing damaged no-majority machine-down'},
+    words: 'down failed failing crashing unhealthy unplaced missing damaged no-majority machine-down ill'},
 };
 
 /** @typedef {keyof typeof TONES} Tone */

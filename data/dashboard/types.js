@@ -1,6 +1,9 @@
 // The shapes of what the commands print. docs/status.md describes the report and the events.
 
-/** @typedef {{kind: string, subject: string, text: string, next: string, part?: string}} Problem */
+/**
+ * `cause` is the name of the ill machine from which the problem follows.
+ * @typedef {{kind: string, subject: string, text: string, next: string, part?: string, cause?: string}} Problem
+ */
 /** @typedef {{path: string, free: number, size: number, nearlyFull: boolean}} Disk */
 /**
  * @typedef {{name: string, id: string, address: string, role: string, state: string, version: ?string,
