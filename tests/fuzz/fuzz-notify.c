@@ -44,15 +44,20 @@ static void check_greeting(const char *text) {
 }
 
 static void check_ledger(json_t *ledger, const char *text) {
-        json_auto_t *selection = json_pack("{s:{s:{s:o}}}", "problems", "unit/a", "text", notify_clean_text(text));
+        json_auto_t *selection = NULL;
+        json_auto_t *unit = json_pack("{s:o, s:b}", "text", notify_clean_text(text), "needsPerson", true);
+        json_auto_t *consequence = json_pack("{s:o, s:s}", "text", notify_clean_text(text), "cause", "ill/a");
 
+        selection = json_pack("{s:{s:O, s:O, s:{s:[OOOO]}}}", "problems", "unit/a", unit, "unit/b", consequence,
+                              "ill/a", "consequences", consequence, consequence, consequence, consequence);
         assert(selection);
         for (int64_t i = 0; i < STEPS; i++) {
                 const NotifyLook look = {.selection = selection,
                                          .now = NOW + i * STEP_SEC,
                                          .after = 60,
                                          .cluster = text,
-                                         .machine = text};
+                                         .machine = text,
+                                         .only = (Impact)(strlen(text) % (IMPACT_BOTH + 1))};
                 NotifyOutcome outcome = {0};
                 const json_t *message;
                 int64_t next;

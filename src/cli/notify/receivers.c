@@ -37,10 +37,11 @@ static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
 typedef struct Adding {
         FleetGroup *group;
         NotifyStore store;
-        char *name, *form, *after_text, *every_text, *from, *to, *user, *url, *bundle;
+        char *name, *form, *after_text, *every_text, *only_text, *from, *to, *user, *url, *bundle;
         bool password_on_stdin;
         const char *guessed_form;
         json_int_t after, every;
+        Impact only; /* counts only with `only_text` */
 } Adding;
 
 static void adding_deinit(Adding *adding) {
@@ -49,6 +50,7 @@ static void adding_deinit(Adding *adding) {
         free(adding->form);
         free(adding->after_text);
         free(adding->every_text);
+        free(adding->only_text);
         free(adding->from);
         free(adding->to);
         free(adding->user);
@@ -108,9 +110,11 @@ static int check_mail_options(const Adding *adding, const char *argument, Error 
         return 0;
 }
 
-static int check_times(const Adding *adding, const char *form, Error *error) {
+static int check_form_options(const Adding *adding, const char *form, Error *error) {
         if (str_equals(form, "heartbeat") ? adding->after : adding->every)
                 return error_set(error, -EINVAL, "a heartbeat takes --every, and all other formats take --after");
+        if (str_equals(form, "heartbeat") && adding->only_text)
+                return error_set(error, -EINVAL, "a heartbeat gets no messages, so it does not take --only");
         return 0;
 }
 
@@ -131,6 +135,8 @@ static int check_input(Adding *adding, const char *argument, Error *error) {
         if (!service_read_span(adding->every_text, 1, SPAN_MAX_SEC, &adding->every))
                 return error_set(error, -EINVAL, "--every: %sexpected a time from 1s to 1d, such as 5min",
                                  service_span_fault(adding->every_text));
+        if (adding->only_text && notify_only_parse(adding->only_text, &adding->only) < 0)
+                return error_set(error, -EINVAL, "--only: expected visitors, person, visitors,person or all");
         if (adding->every && option_default(&adding->form, "heartbeat") < 0)
                 return -ENOMEM;
         r = str_equals(argument, "-") ? read_url(&adding->url, error) : option_default(&adding->url, argument);
@@ -140,7 +146,7 @@ static int check_input(Adding *adding, const char *argument, Error *error) {
         if (r < 0)
                 return r;
         form = adding->form ?: adding->guessed_form;
-        if (notify_form_check_url(form, adding->url, error) < 0 || check_times(adding, form, error) < 0)
+        if (notify_form_check_url(form, adding->url, error) < 0 || check_form_options(adding, form, error) < 0)
                 return -EINVAL;
         if (adding->to)
                 notify_mail_tidy_addresses(adding->to);
@@ -192,22 +198,31 @@ static json_t *make_record(const Adding *adding, const char *form, const json_t 
         const bool is_heartbeat = str_equals(form, "heartbeat");
         const char *span = is_heartbeat ? "every" : "after";
         const json_int_t seconds = max_of(adding->after, adding->every) ?: notify_number(before, span);
+        const Impact only = adding->only_text ? adding->only : notify_receiver_only(before);
+        const bool is_filtered = only != IMPACT_NONE && !is_heartbeat;
+        const int format = is_filtered ? NOTIFY_FORMAT_ONLY : notify_form_format(form);
         const Key id = notify_make_id();
 
-        return json_pack("{s:i, s:s, s:s, s:s, s:I, s:s*, s:s*}", "format", notify_form_format(form), "id",
+        return json_pack("{s:i, s:s, s:s, s:s, s:I, s:s*, s:s*, s:s*}", "format", format, "id",
                          before && notify_is_heartbeat(before) == is_heartbeat ? json_text(before, "id") : id.text,
                          "bundle", adding->bundle, "form", form, span, seconds ?: SPAN_DEFAULT_SEC, "from",
-                         adding->from, "to", adding->to);
+                         adding->from, "to", adding->to, "only", is_filtered ? notify_only_name(only) : NULL);
 }
 
 static void print_stored(const char *name, const json_t *receiver, bool is_new) {
+        static const char *const problems[] = {[IMPACT_NONE] = "a problem",
+                                               [IMPACT_VISITORS] = "a problem that affects visitors",
+                                               [IMPACT_PERSON] = "a problem that needs a person",
+                                               [IMPACT_BOTH] = "a problem that affects visitors or needs a person"};
+
         printf("%s the receiver %s. ", is_new ? "Added" : "Updated", name);
         if (notify_is_heartbeat(receiver))
                 printf("It is called every %s while the cluster has a majority and can deliver its messages.\n",
                        offsite_interval(notify_number(receiver, "every")).text);
         else
-                printf("It gets a message in the format %s when a problem has lasted %s.\n",
-                       json_text(receiver, "form"), offsite_interval(notify_number(receiver, "after")).text);
+                printf("It gets a message in the format %s when %s has lasted %s.\n", json_text(receiver, "form"),
+                       problems[notify_receiver_only(receiver)],
+                       offsite_interval(notify_number(receiver, "after")).text);
         printf("\"faering notify test %s\" tries it.\n", name);
 }
 
@@ -223,7 +238,9 @@ static int store_receiver(Adding *adding, Error *error) {
                 return r;
         before = json_object_get(notify_store_receivers(&adding->store), name.text);
         form = adding->form ?: before ? json_text(before, "form") : adding->guessed_form;
-        r = before ? notify_records_check(adding->store.records, before, error) ?: check_times(adding, form, error) : 0;
+        r = before ? notify_records_check(adding->store.records, before, error)
+                             ?: check_form_options(adding, form, error)
+                   : 0;
         if (r < 0)
                 return error_prefix(error, r, "cannot change the receiver %s", name.text);
         receiver = make_record(adding, form, before);
@@ -271,6 +288,10 @@ int notify_verb_add(void *group, VerbCall *call) {
                  NOTIFY_FORM_NAMES " (default: by the URL's host, else json)", &adding.form, NULL},
                 {"after", 0, OPTION_STRING, "TIME", NULL,
                  "report a problem when it has lasted this long (default: 1min)", &adding.after_text, NULL},
+                {"only", 0, OPTION_STRING, "WHAT", NULL,
+                 "report only what affects \"visitors\", needs a \"person\", or either with \"visitors,person\" "
+                 "(default: all)",
+                 &adding.only_text, NULL},
                 {"every", 0, OPTION_STRING, "TIME", NULL, "make it a heartbeat with this interval (default: 1min)",
                  &adding.every_text, NULL},
                 {"from", 0, OPTION_STRING, "ADDRESS", NULL, "the sender of e-mails", &adding.from, NULL},

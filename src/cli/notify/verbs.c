@@ -24,12 +24,13 @@ static json_t *describe_receivers(const NotifyStore *store) {
                                               ? error.text
                                               : notify_records_failure(store->records, receiver);
 
-                if (json_array_append_new(rows, json_pack("{s:s, s:s, s:I, s:O?, s:s, s:O*, s:O*}", "name", name,
+                if (json_array_append_new(rows, json_pack("{s:s, s:s, s:I, s:O?, s:s, s:O*, s:O*, s:O*}", "name", name,
                                                           "format", json_text(receiver, "form"), "afterSec",
                                                           notify_number(receiver, "after"), "delivered",
                                                           json_object_get(ledger, "delivered"), "failure", failure,
                                                           "everySec", json_object_get(receiver, "every"), "to",
-                                                          json_object_get(receiver, "to"))) < 0)
+                                                          json_object_get(receiver, "to"), "only",
+                                                          json_object_get(receiver, "only"))) < 0)
                         return NULL;
         }
         return json_pack("{s:O?, s:O}", "sender", json_object_get(json_object_get(store->records, "sender"), "machine"),
@@ -49,16 +50,24 @@ static void write_delivered(const Cell *cell) {
                  json_int(cell->row, "delivered") ? notify_time(notify_number(cell->row, "delivered")).text : "-");
 }
 
+static bool is_any_filtered(const json_t *rows) {
+        for (size_t i = 0; i < json_array_size(rows); i++)
+                if (json_object_get(json_array_get(rows, i), "only"))
+                        return true;
+        return false;
+}
+
 static void print_receivers(const json_t *all, bool legend) {
-        static const Column columns[] = {
+        const json_t *rows = json_object_get(all, "receivers");
+        const Column columns[] = {
                 {"NAME", .key = "name"},
                 {"FORMAT", .key = "format"},
                 {"AFTER", .key = "afterSec", .write = write_after},
                 {"LAST MESSAGE", .write = write_delivered},
                 {"FAILURE", .key = "failure", .empty = "-"},
+                {"ONLY", .key = "only", .empty = "-", .is_hidden = !is_any_filtered(rows)},
                 {0},
         };
-        const json_t *rows = json_object_get(all, "receivers");
 
         (void)listing_print(&(Listing){.columns = columns, .no_legend = !legend}, rows);
         if (legend && json_array_size(rows) > 0)

@@ -6,6 +6,10 @@
  *
  * Flapping is damped at the end of a problem, never at its beginning: each time that a problem returns, it must stay away
  * for longer before it counts as over.
+ *
+ * A consequence of an illness keeps its own entry, but makes no news. The message about its cause marks it as told, and
+ * as "folded": the receiver knows it only as a part of that cause, and gets no word of its end. If it outlasts the cause, it
+ * goes on as a problem of its own. So nothing begins or ends merely by becoming a consequence, or by ceasing to be one.
  */
 #include "monitoring/notify/ledger.h"
 
@@ -66,15 +70,98 @@ static bool is_never_over(const char *key) {
         return notify_topic_of(key) && !notify_topic_of(key)->ended;
 }
 
-static void see_present(Step *step, const char *key, json_t *entry, const json_t *problem) {
+static bool is_illness(const char *key) {
+        return str_starts_with(key, NOTIFY_TOPIC_ILL "/");
+}
+
+static Impact stored_impact(const json_t *entry, const char *key) {
+        return (Impact)(notify_number(entry, key) & IMPACT_BOTH);
+}
+
+static void forget(Step *step, json_t *entry) {
+        static const char *const members[] = {"since",  "gone",   "active",     "told",   "follows", "freed",
+                                              "folded", "impact", "toldImpact", "wanted", "worse"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(members); i++)
+                put(step, entry, members[i], 0);
+}
+
+/* Returns whether the problem counts as a consequence. It does so for as long as the end of its cause takes to count. */
+static bool see_cause(Step *step, json_t *entry, const json_t *problem) {
+        if (*json_text(problem, "cause")) {
+                put(step, entry, "follows", 1);
+                put(step, entry, "freed", 0);
+                return true;
+        }
+        /* That the machine is down is news, although it has the key of the store that its illness had stopped. */
+        if (notify_number(entry, "folded") && json_flag(problem, "down"))
+                forget(step, entry);
+        if (notify_number(entry, "follows") && !has_lasted(step, entry, "freed", (step->pace + 1) / 2))
+                return true;
+        put(step, entry, "follows", 0);
+        put(step, entry, "freed", 0);
+        put(step, entry, "folded", 0);
+        return false;
+}
+
+/* One that was about to be told by itself now waits for its cause. One whose end was about to be told is back. */
+static void see_consequence(Step *step, json_t *entry) {
+        put(step, entry, "since", notify_number(entry, "since") ?: step->look->now);
+        put(step, entry, "active", notify_number(entry, "told"));
+        put(step, entry, "news", 0);
+        (void)json_object_del(entry, "text");
+}
+
+/* Whether the problem has had for long enough what the receiver has asked for. */
+static bool is_wanted(Step *step, json_t *entry, Impact impact, int64_t patience) {
+        if (step->look->only == IMPACT_NONE)
+                return true;
+        if (impact & step->look->only)
+                return has_lasted(step, entry, "wanted", patience);
+        put(step, entry, "wanted", 0);
+        return false;
+}
+
+/* An illness speaks for its consequences. So it is told again when it comes to affect visitors, or to need a person. */
+static void see_worsening(Step *step, json_t *entry, Impact impact) {
+        const Impact added = impact & ~stored_impact(entry, "toldImpact") & (step->look->only ?: IMPACT_BOTH);
+
+        if (!notify_number(entry, "told") || notify_number(entry, "news") || added == IMPACT_NONE)
+                put(step, entry, "worse", 0);
+        else if (has_lasted(step, entry, "worse", step->look->after))
+                put(step, entry, "news", step->look->now);
+}
+
+/* Whether a problem that is not active becomes so. */
+static bool begins(Step *step, const char *key, json_t *entry, const json_t *problem) {
         const int64_t planned = json_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0;
         const int64_t patience = is_never_over(key) ? 0 : max_of(step->look->after, planned);
+        bool is_old;
+
+        if (notify_number(entry, "news"))
+                return true;
+        is_old = has_lasted(step, entry, "since", patience);
+        if (is_old) /* also one that the receiver does not want belongs to the truth about the cluster */
+                put(step, entry, "impact", impact_read(problem));
+        return is_wanted(step, entry, impact_read(problem), min_of(patience, step->look->after)) && is_old;
+}
+
+static void see_present(Step *step, const char *key, json_t *entry, const json_t *problem) {
         const int64_t news = notify_number(entry, "news");
 
         put(step, entry, "gone", 0);
-        if (notify_number(entry, "active") || (!news && !has_lasted(step, entry, "since", patience)))
+        if (notify_number(entry, "active") || news)
+                put(step, entry, "impact", impact_read(problem));
+        if (see_cause(step, entry, problem)) {
+                see_consequence(step, entry);
+                return;
+        }
+        if (notify_number(entry, "active") && is_illness(key))
+                see_worsening(step, entry, impact_read(problem));
+        if (notify_number(entry, "active") || !begins(step, key, entry, problem))
                 return;
         put(step, entry, "active", 1);
+        put(step, entry, "wanted", 0);
         if (notify_number(entry, "told")) { /* it is back before its end was told */
                 put(step, entry, "news", 0);
                 return;
@@ -93,12 +180,11 @@ static void see_absent(Step *step, json_t *entry) {
 
         if (!notify_number(entry, "since") || !has_lasted(step, entry, "gone", (half_paces[ends] * step->pace + 1) / 2))
                 return;
-        if (is_active) {
+        if (is_active && !notify_number(entry, "folded")) {
                 put(step, entry, "active", 0);
                 put(step, entry, "news", notify_number(entry, "news") ?: step->look->now);
         } else if (!notify_number(entry, "news")) {
-                put(step, entry, "since", 0);
-                put(step, entry, "gone", 0);
+                forget(step, entry);
         }
 }
 
@@ -111,7 +197,7 @@ static void see_news_gone(Step *step, const char *key, json_t *entry) {
 }
 
 static void see_all(Step *step) {
-        static const char *const times[] = {"since", "gone", "news", "ended"};
+        static const char *const times[] = {"since", "gone", "news", "ended", "freed", "wanted", "worse"};
         json_t *problems = json_object_get(step->look->selection, "problems"), *entry;
         const char *key;
         void *next;
@@ -140,29 +226,101 @@ static void see_all(Step *step) {
 
 /* ---- messages ---- */
 
-static json_t *make_message(const NotifyLook *look, const char *status) {
-        return json_pack("{s:o, s:s, s:I, s:o, s:o, s:[], s:[], s:i, s:i, s:i}", "id",
-                         json_sprintf("%016" PRIx64, look->random), "status", status, "time", (json_int_t)look->now,
-                         "cluster", notify_clean_text(look->cluster), "sender", notify_clean_text(look->machine),
-                         "problems", "over", "problemCount", 0, "overCount", 0, "openCount", 0);
+static json_t *make_message(const NotifyLook *look, const char *status, Impact impact) {
+        json_auto_t *message =
+                json_pack("{s:o, s:s, s:I, s:o, s:o, s:[], s:[], s:i, s:i, s:i}", "id",
+                          json_sprintf("%016" PRIx64, look->random), "status", status, "time", (json_int_t)look->now,
+                          "cluster", notify_clean_text(look->cluster), "sender", notify_clean_text(look->machine),
+                          "problems", "over", "problemCount", 0, "overCount", 0, "openCount", 0);
+
+        return impact_write(message, impact) < 0 ? NULL : take_ptr(message);
 }
 
 json_t *notify_ledger_make_test(const NotifyLook *look) {
-        return make_message(look, "test");
+        return make_message(look, "test", IMPACT_NONE);
+}
+
+/* NULL: the look does not show it. */
+static const json_t *find_problem(const Step *step, const char *key) {
+        return json_object_get(json_object_get(step->look->selection, "problems"), key);
+}
+
+static json_t *describe_consequence(const json_t *problem) {
+        json_auto_t *item = json_pack("{s:s, s:o, s:o, s:o}", "kind", problem_info_of(problem)->name, "subject",
+                                      notify_clean_text(json_text(problem, "subject")), "text",
+                                      notify_clean_text(json_text(problem, "text")), "next",
+                                      notify_clean_text(json_text(problem, "next")));
+
+        return impact_write(item, impact_read(problem)) < 0 ? NULL : take_ptr(item);
+}
+
+static int add_consequences(json_t *item, const json_t *consequences) {
+        const size_t count = json_array_size(consequences);
+        json_auto_t *list = json_array();
+
+        if (!consequences)
+                return 0;
+        for (size_t i = 0; i < min_of(count, (size_t)NOTIFY_CONSEQUENCES_MAX); i++)
+                if (json_array_append_new(list, describe_consequence(json_array_get(consequences, i))) < 0)
+                        return -ENOMEM;
+        if (json_object_set(item, "consequences", list) < 0)
+                return -ENOMEM;
+        return json_object_set_new(item, "consequenceCount", json_integer((json_int_t)count)) < 0 ? -ENOMEM : 0;
 }
 
 static json_t *describe(const Step *step, const NotifyTopic *topic, const char *key, const json_t *entry) {
-        const json_t *problem = json_object_get(json_object_get(step->look->selection, "problems"), key);
+        const json_t *problem = find_problem(step, key);
         const bool is_active = notify_number(entry, "active");
         json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
         json_auto_t *name = notify_clean_text(json_text(entry, *json_text(entry, "service") ? "service" : "subject"));
+        const Impact impact = stored_impact(entry, "impact") | (is_active ? 0 : stored_impact(entry, "toldImpact"));
+        json_auto_t *title = NULL, *item = NULL;
 
-        return json_pack("{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
-                         json_sprintf("%s%s%s", topic->before, json_as_text(name),
-                                      is_active || !topic->ended ? topic->lasts : topic->ended),
-                         "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
+        if (*json_text(problem, "title"))
+                title = notify_clean_text(json_text(problem, "title"));
+        else
+                title = json_sprintf("%s%s%s", topic->before, json_as_text(name),
+                                     is_active || !topic->ended ? topic->lasts : topic->ended);
+        item = json_pack("{s:s, s:O, s:O, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
+                         title, "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
                          notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
                          is_active ? NULL : json_integer(notify_number(entry, "gone")));
+        if (impact_write(item, impact) < 0 || add_consequences(item, json_object_get(problem, "consequences")) < 0)
+                return NULL;
+        return take_ptr(item);
+}
+
+/* Marks the consequences that the receiver learns of with the message about `cause`. */
+static void fold_consequences(Step *step, const char *cause) {
+        const char *key;
+        json_t *entry;
+
+        json_object_foreach (step->entries, key, entry) {
+                if (notify_number(entry, "told") || !str_equals(json_text(find_problem(step, key), "cause"), cause))
+                        continue;
+                put(step, entry, "active", 1);
+                put(step, entry, "told", 1);
+                put(step, entry, "folded", 1);
+                put(step, entry, "impact", impact_read(find_problem(step, key)));
+        }
+}
+
+/*
+ * Of all that goes on, and not only of the news. A problem whose state is unknown counts as it was last, except for an
+ * illness: its machine is away then, and that problem says more.
+ */
+static Impact sum_impacts(const Step *step) {
+        Impact impact = IMPACT_NONE;
+        const json_t *entry;
+        const char *key;
+
+        json_object_foreach (step->entries, key, entry) {
+                const bool is_open = notify_number(entry, "active") && !notify_number(entry, "gone");
+
+                if (find_problem(step, key) || (is_open && !is_illness(key) && notify_topic_of(key)))
+                        impact |= stored_impact(entry, "impact");
+        }
+        return impact;
 }
 
 static void count_up(Step *step, json_t *object, const char *key) {
@@ -173,7 +331,7 @@ static void tell(Step *step, json_t *message, const NotifyTopic *topic, const ch
         const bool is_active = notify_number(entry, "active");
         json_t *list = json_object_get(message, is_active ? "problems" : "over");
 
-        if (is_active && (topic->ended || notify_number(entry, "news")))
+        if (is_active && !notify_number(entry, "follows") && (topic->ended || notify_number(entry, "news")))
                 count_up(step, message, "openCount");
         if (!notify_number(entry, "news"))
                 return;
@@ -182,11 +340,15 @@ static void tell(Step *step, json_t *message, const NotifyTopic *topic, const ch
                 step->lacks_memory |= json_array_append_new(list, describe(step, topic, key, entry)) < 0;
         (void)json_object_del(entry, "text");
         put(step, entry, "news", 0);
-        put(step, entry, "told", is_active);
-        if (is_active)
+        if (is_active) {
+                put(step, entry, "told", 1);
+                put(step, entry, "toldImpact", stored_impact(entry, "toldImpact") | stored_impact(entry, "impact"));
+                put(step, entry, "worse", 0);
+                if (is_illness(key))
+                        fold_consequences(step, key);
                 return;
-        put(step, entry, "since", 0);
-        put(step, entry, "gone", 0);
+        }
+        forget(step, entry);
         put(step, entry, "ended", step->look->now);
         count_up(step, entry, "ends");
 }
@@ -215,7 +377,7 @@ static int64_t fill_outbox(Step *step) {
         if (paid - (NOTIFY_BURST - 1) * cost > now)
                 return paid - (NOTIFY_BURST - 1) * cost;
         put(step, step->ledger, "paid", paid + cost);
-        message = make_message(step->look, has_problem ? "problem" : "over");
+        message = make_message(step->look, has_problem ? "problem" : "over", sum_impacts(step));
         for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
                 json_object_foreach (step->entries, key, entry)
                         if (notify_topic_of(key) == topic)

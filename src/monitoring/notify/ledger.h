@@ -8,9 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "monitoring/status/model/problem.h"
+
 enum {
         NOTIFY_PLANNED_SEC = 15 * 60, /* how long a reboot for an update may take */
         NOTIFY_LISTED_MAX = 50,       /* problems in one message; the others are counted */
+        NOTIFY_CONSEQUENCES_MAX = 10, /* the same for those of one illness */
         NOTIFY_BURST = 10,            /* messages that are sent without a pause */
 };
 
@@ -23,6 +26,7 @@ typedef struct NotifyLook {
         int64_t after;   /* how long a problem must last */
         const char *cluster, *machine;
         uint64_t random; /* becomes the ID of a new message */
+        Impact only;     /* the receiver wants only problems with one of these; IMPACT_NONE: it wants all */
 } NotifyLook;
 
 /* Takes in a look, and may make a message. *ret_next: when to look again, even if nothing changes; or NOTIFY_NEVER. */

@@ -4,11 +4,12 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "monitoring/notify/fields.h"
+#include "monitoring/status/model/problem.h"
 
 enum {
         LINE_BYTES_MAX = 500,
         ADVISED_MAX = 3,
-        CLOSING_LENGTH = 260, /* for the lines with counts, and for what a form puts after the text */
+        CLOSING_LENGTH = 260, /* for the lines with counts and the impact, and for what a form puts after the text */
 };
 
 json_t *notify_clean_text(const char *text) {
@@ -93,6 +94,26 @@ static bool append_if_it_fits(const char *text, const NotifyRoom *room, Buffer *
         return false;
 }
 
+/* Writes as many as fit, indented below their cause, and counts the others. */
+static void write_consequences(const json_t *item, const NotifyRoom *room, Buffer *to) {
+        _cleanup_buffer_ Buffer rest = BUFFER_INIT;
+        const json_t *consequence;
+        json_int_t left;
+        size_t i;
+
+        json_array_foreach (json_object_get(item, "consequences"), i, consequence) {
+                const char *next = i < ADVISED_MAX ? json_text(consequence, "next") : "";
+                _cleanup_free_ char *line =
+                        str_printf("  - %s%s%s\n", json_text(consequence, "text"), *next ? " " : "", next);
+
+                if (!line || !append_if_it_fits(line, room, to))
+                        break;
+        }
+        left = notify_number(item, "consequenceCount") - (json_int_t)i;
+        if (left > 0 && buffer_printf(&rest, "  - And %lld more.\n", left) >= 0)
+                (void)append_if_it_fits(text_of(&rest), room, to);
+}
+
 /* Writes as many as fit, and returns their number. */
 static json_int_t write_items(const json_t *items, const NotifyRoom *room, Buffer *to) {
         const json_t *item;
@@ -104,6 +125,7 @@ static json_int_t write_items(const json_t *items, const NotifyRoom *room, Buffe
                 write_item(item, i < ADVISED_MAX, &line);
                 if (buffer_failed(&line) || !append_if_it_fits(text_of(&line), room, to))
                         break;
+                write_consequences(item, room, to);
         }
         return (json_int_t)i;
 }
@@ -127,13 +149,25 @@ static void write_news(const json_t *message, const NotifyRoom *room, Buffer *to
                 (void)buffer_printf(to, "Over: %lld more.\n", left);
 }
 
+static void write_impact(const json_t *message, Buffer *to) {
+        static const char *const sentences[] = {
+                [IMPACT_NONE] = "Visitors are not affected, and nobody has to act.",
+                [IMPACT_VISITORS] = "Visitors are affected, but nobody has to act.",
+                [IMPACT_PERSON] = "Visitors are not affected, but a person must act.",
+                [IMPACT_BOTH] = "Visitors are affected, and a person must act.",
+        };
+
+        if (impact_is_stated(message)) /* a sender of an earlier release may have left the message in the outbox */
+                (void)buffer_printf(to, "%s\n", sentences[impact_read(message)]);
+}
+
 int notify_message_write(const json_t *message, const NotifyRoom *room, Buffer *to) {
         const json_int_t earlier = notify_number(message, "openCount") - notify_number(message, "problemCount");
         const json_int_t missed = notify_number(message, "missedCount");
         const size_t before = buffer_length(to);
 
         if (has_status(message, "test")) {
-                (void)buffer_append_string(to, "This is a test. ");
+                (void)buffer_append_string(to, "This is a test, so it affects no visitors, and nobody has to act. ");
                 (void)append_if_it_fits(json_text(message, "sender"), room, to);
                 return buffer_append_string(to, " sends the cluster's messages at present.");
         }
@@ -142,6 +176,7 @@ int notify_message_write(const json_t *message, const NotifyRoom *room, Buffer *
                 (void)buffer_printf(to, "%lld earlier problem%s on.\n", earlier, earlier == 1 ? " goes" : "s go");
         if (missed > 0)
                 (void)buffer_printf(to, "%lld earlier message%s refused.\n", missed, missed == 1 ? " was" : "s were");
+        write_impact(message, to);
         if (buffer_length(to) > before)
                 buffer_truncate(to, buffer_length(to) - 1);
         return buffer_failed(to);

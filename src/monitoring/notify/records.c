@@ -8,7 +8,6 @@
 #include "monitoring/notify/forms.h"
 #include "monitoring/notify/mail.h"
 #include "monitoring/notify/message.h"
-#include "monitoring/status/model/problem.h"
 
 #define LETTERS_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -51,9 +50,38 @@ bool notify_is_heartbeat(const json_t *receiver) {
         return str_equals(json_text(receiver, "form"), "heartbeat");
 }
 
+const char *notify_only_name(Impact only) {
+        static const char *const names[] = {[IMPACT_NONE] = "all",
+                                            [IMPACT_VISITORS] = "visitors",
+                                            [IMPACT_PERSON] = "person",
+                                            [IMPACT_BOTH] = "visitors,person"};
+
+        return names[only];
+}
+
+int notify_only_parse(const char *text, Impact *ret) {
+        if (str_equals(text, "person,visitors"))
+                text = notify_only_name(IMPACT_BOTH);
+        for (Impact only = IMPACT_NONE; only <= IMPACT_BOTH; only++)
+                if (str_equals(text, notify_only_name(only))) {
+                        *ret = only;
+                        return 0;
+                }
+        return -EINVAL;
+}
+
+Impact notify_receiver_only(const json_t *receiver) {
+        Impact only = IMPACT_NONE;
+
+        (void)notify_only_parse(json_text(receiver, "only"), &only);
+        return only;
+}
+
 static bool is_complete(const json_t *receiver) {
         const char *form = json_text(receiver, "form");
 
+        if (json_object_get(receiver, "only") && notify_receiver_only(receiver) == IMPACT_NONE)
+                return false;
         if (!notify_name_is_valid(json_text(receiver, "id")) || notify_form_format(form) == 0 ||
             notify_number(receiver, notify_is_heartbeat(receiver) ? "every" : "after") == 0)
                 return false;

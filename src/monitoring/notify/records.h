@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/own-units.h"
 #include "base/str.h"
+#include "monitoring/status/model/problem.h"
 
 #define NOTIFY_KEYS "/_faering/notify"
 #define NOTIFY_RECEIVERS NOTIFY_KEYS "/receivers"
@@ -21,7 +22,8 @@
 #define NOTIFY_SENDER NOTIFY_STATE "/sender"
 
 enum {
-        NOTIFY_FORMAT = 2, /* the latest; a receiver has the earliest that its form allows */
+        NOTIFY_FORMAT = 3,      /* the latest; a receiver has the earliest that its form and its options allow */
+        NOTIFY_FORMAT_ONLY = 3, /* a sender that does not know "only" must leave such a receiver alone */
         NOTIFY_LEDGER_FORMAT = 1,
         NOTIFY_NAME_MAX = 40,
         NOTIFY_FAILURES_MANY = 3, /* so many attempts in a row make a failure worth reporting */
@@ -40,6 +42,13 @@ json_t *notify_records_ledger(const json_t *records, const json_t *receiver);
 int notify_records_check(const json_t *records, const json_t *receiver, Error *error);
 
 bool notify_is_heartbeat(const json_t *receiver);
+
+/* Reads a value of --only, or of the receiver's member "only". "all" is IMPACT_NONE. -EINVAL. */
+int notify_only_parse(const char *text, Impact *ret);
+const char *notify_only_name(Impact only);
+
+/* The receiver wants only problems with one of these. IMPACT_NONE: it wants all. */
+Impact notify_receiver_only(const json_t *receiver);
 
 /* Whether a receiver needs a later release than the sender runs. */
 bool notify_records_outdate_sender(const json_t *records);

@@ -9,6 +9,7 @@
 #include "monitoring/status/model/problem.h"
 
 const NotifyTopic notify_topics[] = {
+        {NOTIFY_TOPIC_ILL, NOTIFY_ABOUT_MACHINE, "", " is ill", " was ill"},
         {"majority", NOTIFY_ABOUT_NAME, "", " has no majority", " had no majority"},
         {"recovered", NOTIFY_ABOUT_NAME, "", " has recovered by itself", NULL},
         {"machine", NOTIFY_ABOUT_MACHINE, "", " is down", " was down"},
@@ -111,11 +112,42 @@ static bool is_planned(const Looking *looking, ProblemExcuse excuse, const char 
         return excuse == EXCUSE_ALWAYS;
 }
 
-static void add_problem(Looking *looking, const json_t *problem) {
+/*
+ * Takes `selected`. Several problems may share a key. The first speaks for all, but a consequence must not hide one that
+ * has another cause.
+ */
+static void put_problem(Looking *looking, const char *key, json_t *selected, Impact impact) {
+        json_auto_t *taken = selected;
+        const json_t *earlier = json_object_get(looking->problems, key);
+        const bool follows = json_object_get(taken, "cause"), earlier_follows = json_object_get(earlier, "cause");
+
+        if (earlier && follows && !earlier_follows)
+                return;
+        if (earlier && follows == earlier_follows)
+                impact |= impact_read(earlier);
+        else
+                looking->lacks_memory |= json_object_set(looking->problems, key, taken) < 0;
+        looking->lacks_memory |= impact_write(json_object_get(looking->problems, key), impact) < 0;
+}
+
+/* Lists the problem below its cause, and returns the key of that. NULL: it has none in the selection. */
+static char *join_cause(Looking *looking, json_t *problem) {
+        _cleanup_free_ char *key = str_printf(NOTIFY_TOPIC_ILL "/%s", identify(looking, json_text(problem, "cause")));
+        json_t *consequences = json_object_get(json_object_get(looking->problems, key), "consequences");
+
+        looking->lacks_memory |= !key;
+        if (!*json_text(problem, "cause") || !consequences)
+                return NULL;
+        looking->lacks_memory |= json_array_append(consequences, problem) < 0;
+        return take_ptr(key);
+}
+
+static void add_problem(Looking *looking, json_t *problem) {
         const ProblemInfo *kind = problem_info_of(problem);
         const NotifyTopic *topic = topic_of_kind(kind);
         const char *subject = json_text(problem, "subject"), *id;
-        _cleanup_free_ char *key = NULL, *service = NULL;
+        _cleanup_free_ char *key = NULL, *service = NULL, *cause = join_cause(looking, problem);
+        json_t *selected;
 
         if (!topic)
                 return;
@@ -131,15 +163,15 @@ static void add_problem(Looking *looking, const json_t *problem) {
         if (*json_text(problem, "part")) /* a lasting failure to prune must not hide a new failure to save */
                 id = json_text(problem, "part");
         key = str_printf("%s/%s", topic->name, id);
-        if (json_object_get(looking->problems, key))
-                return;
         service = service_names_apply(looking->services, subject);
-        looking->lacks_memory |=
-                json_object_set_new(looking->problems, key,
-                                    json_pack("{s:s, s:s*, s:s, s:s, s:b}", "subject", subject, "service",
-                                              service && !str_equals(service, subject) ? service : NULL, "text",
-                                              json_text(problem, "text"), "next", json_text(problem, "next"), "planned",
-                                              is_planned(looking, kind->excuse, id))) < 0;
+        selected =
+                json_pack("{s:s, s:s*, s:s, s:s, s:b, s:s*, s:O*, s:o*, s:o*}", "subject", subject, "service",
+                          service && !str_equals(service, subject) ? service : NULL, "text", json_text(problem, "text"),
+                          "next", json_text(problem, "next"), "planned", is_planned(looking, kind->excuse, id), "cause",
+                          cause, "title", json_object_get(problem, "title"), "consequences",
+                          problem_is(problem, PROBLEM_ILL) ? json_array() : NULL, "down",
+                          problem_is(problem, PROBLEM_MACHINE_DOWN) ? json_true() : NULL);
+        put_problem(looking, key, selected, impact_read(problem));
 }
 
 static void add_recovery(Looking *looking, const json_t *recovery) {
@@ -147,7 +179,7 @@ static void add_recovery(Looking *looking, const json_t *recovery) {
         json_t *news =
                 json_pack("{s:s, s:s}", "subject", json_text(recovery, "volume"), "text", json_text(recovery, "text"));
 
-        looking->lacks_memory |= json_object_set_new(looking->problems, key, news) < 0;
+        put_problem(looking, key, news, IMPACT_NONE); /* what is left to do is a problem of its own */
 }
 
 /* Without a subject, the whole topic is unknown. */
@@ -203,6 +235,7 @@ static void find_unknown(Looking *looking) {
 
                 if (!is_among("down unknown no-fleet no-store", json_text(item, "state")))
                         continue;
+                add_unknown(looking, NOTIFY_TOPIC_ILL, id);
                 add_unknown(looking, "disk", id);
                 add_unknown(looking, "memory", id);
                 add_unknown(looking, "network", id);
@@ -219,7 +252,7 @@ json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report
         json_auto_t *problems = json_object(), *unknown = json_object();
         _cleanup_string_list_ StringList services = {0};
         Looking looking = {facts, report, machine, problems, unknown, &services, false};
-        const json_t *problem;
+        json_t *problem;
         size_t i;
 
         if (facts_list_services(facts, &services) < 0)
@@ -234,15 +267,20 @@ json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report
         return looking.lacks_memory ? NULL : json_pack("{s:O, s:O}", "problems", problems, "unknown", unknown);
 }
 
+/* A voter without a majority cannot know what ran on the missing machines, so it must assume that visitors miss it. */
 json_t *notify_select_voter_problems(const char *machine, const char *why) {
         _cleanup_free_ char *key = str_printf("majority/%s", machine);
+        json_auto_t *problem = NULL;
 
         if (!why)
                 return json_object();
-        return json_pack(
-                "{s:{s:{s:s, s:o, s:o}}}", "problems", key, "subject", machine, "text",
+        problem = json_pack(
+                "{s:s, s:o, s:o}", "subject", machine, "text",
                 json_sprintf("%s has no majority: %s. Unless the other voters have one, no unit is moved and no other "
                              "problem is reported.",
                              machine, why),
                 "next", json_sprintf("\"faering status\" on %s says which voters are missing.", machine));
+        if (impact_write(problem, IMPACT_BOTH) < 0)
+                return NULL;
+        return json_pack("{s:{s:O}}", "problems", key, problem);
 }

@@ -3,7 +3,9 @@
  * Selects the problems that receivers are told from one look at the cluster. A selection is an object with these members:
  *
  *     problems   "TOPIC/ID" → an object with "subject", "text", "next", and "planned" if it is likely to end by itself.
- *                A unit of an application also has "service", its name for people
+ *                A unit of an application also has "service", its name for people. Each has the members of impact_read().
+ *                An illness has its "title", and the report's problems that follow from it as "consequences". Where these
+ *                have keys of their own, they have the key of the illness as "cause". A machine that is down has "down"
  *     unknown    "TOPIC" or "TOPIC/ID" → true, where the look cannot tell whether there is a problem
  *
  * The functions are pure, and return NULL without memory.
@@ -18,6 +20,9 @@ typedef enum NotifySubject {
         NOTIFY_ABOUT_MACHINE_ID, /* a machine's ID, or "" for all */
         NOTIFY_ABOUT_ONE,        /* the topic stays one problem, whichever machine has tried last */
 } NotifySubject;
+
+/* The only topic whose problems have consequences. */
+#define NOTIFY_TOPIC_ILL "ill"
 
 typedef struct NotifyTopic {
         const char *name;

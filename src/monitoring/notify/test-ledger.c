@@ -21,7 +21,8 @@ typedef struct World {
         unsigned attempts;
         bool is_down;
         NotifyRefusal refusal; /* while it is down */
-        Random *crashes;       /* may be NULL */
+        Impact only;
+        Random *crashes; /* may be NULL */
 } World;
 
 static World world_make(void) {
@@ -73,7 +74,8 @@ static size_t pass(World *world, int64_t seconds) {
         const int64_t end = world->now + seconds;
 
         while (world->now < end) {
-                const NotifyLook look = {world->selection, world->now, world->watched, MINUTE, "c", "m1", ++world->ids};
+                const NotifyLook look = {world->selection, world->now, world->watched, MINUTE, "c", "m1",
+                                         ++world->ids,     world->only};
                 int64_t next;
 
                 assert_int_equal(notify_ledger_observe(world->ledger, &look, &next), 0);
@@ -121,6 +123,145 @@ static void test_titles_call_a_service_by_its_name(void **state) {
         over = json_array_get(json_object_get(last(&world), "over"), 0);
         assert_string_equal(json_text(over, "title"), "b of a did not work");
         assert_string_equal(json_text(over, "subject"), "a-b@1.service");
+}
+
+/* ---- consequences and impacts ---- */
+
+static void set_with(World *world, const char *key, Impact impact) {
+        assert_int_equal(impact_write(set(world, "problems", key, true), impact), 0);
+}
+
+/* With an illness, unit/a is its consequence. */
+static void set_illness(World *world, bool is_ill, bool has_unit) {
+        json_t *illness = set(world, "problems", "ill/3", is_ill), *unit = set(world, "problems", "unit/a", has_unit);
+
+        (void)json_object_set_new(illness, "title", json_string("The disk of m3 has failed"));
+        (void)json_object_set_new(illness, "consequences", has_unit ? json_pack("[O]", unit) : json_array());
+        if (is_ill)
+                (void)json_object_set_new(unit, "cause", json_string("ill/3"));
+}
+
+static void expect_counts(const World *world, json_int_t begun, json_int_t ended, json_int_t open) {
+        assert_int_equal(json_int(last(world), "problemCount"), begun);
+        assert_int_equal(json_int(last(world), "overCount"), ended);
+        assert_int_equal(json_int(last(world), "openCount"), open);
+}
+
+static void test_a_cause_and_its_consequence_are_one_problem(void **state) {
+        _cleanup_world_ World world = world_make();
+        const json_t *item;
+
+        (void)state;
+        set_illness(&world, false, true);
+        assert_int_equal(pass(&world, 50), 0);
+        set_illness(&world, true, true);
+        assert_int_equal(pass(&world, HOUR), 1);
+        expect_counts(&world, 1, 0, 1);
+        item = json_array_get(json_object_get(last(&world), "problems"), 0);
+        assert_string_equal(json_text(item, "title"), "The disk of m3 has failed");
+        assert_string_equal(json_text(json_array_get(json_object_get(item, "consequences"), 0), "subject"), "unit/a");
+        set_illness(&world, false, true); /* the unit needs a moment more */
+        assert_int_equal(pass(&world, 10), 1);
+        set_illness(&world, false, false);
+        assert_int_equal(pass(&world, HOUR), 2);
+        expect_counts(&world, 0, 1, 0);
+}
+
+static void test_a_consequence_that_outlasts_its_cause_does_not_begin_anew(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        set_illness(&world, true, true);
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_illness(&world, false, true);
+        assert_int_equal(pass(&world, HOUR), 2);
+        expect_counts(&world, 0, 1, 1);
+        set_illness(&world, false, false);
+        assert_int_equal(pass(&world, HOUR), 3);
+        expect_counts(&world, 0, 1, 0);
+}
+
+static void test_a_told_problem_is_not_over_by_becoming_a_consequence(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        set_illness(&world, false, true);
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_illness(&world, true, true);
+        assert_int_equal(pass(&world, HOUR), 2);
+        expect_counts(&world, 1, 0, 1);
+        set_illness(&world, true, false);
+        assert_int_equal(pass(&world, HOUR), 3);
+        expect_counts(&world, 0, 1, 1);
+}
+
+static void test_a_late_consequence_is_told_only_if_it_outlasts_its_cause(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        set_illness(&world, true, false);
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_illness(&world, true, true);
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_illness(&world, false, true);
+        assert_int_equal(pass(&world, HOUR), 2);
+        expect_counts(&world, 1, 1, 1);
+}
+
+static void test_an_ill_machine_that_goes_down_is_news(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        set_illness(&world, true, false);
+        (void)json_object_set_new(set(&world, "problems", "machine/3", true), "cause", json_string("ill/3"));
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_illness(&world, false, false);
+        (void)set(&world, "unknown", "ill/3", true);
+        (void)json_object_set_new(set(&world, "problems", "machine/3", true), "down", json_true());
+        assert_int_equal(pass(&world, HOUR), 2);
+        expect_counts(&world, 1, 0, 2);
+}
+
+static void test_an_illness_is_told_again_once_when_it_comes_to_need_a_person(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        set_with(&world, "ill/3", IMPACT_NONE);
+        assert_int_equal(pass(&world, HOUR), 1);
+        set_with(&world, "ill/3", IMPACT_PERSON);
+        assert_int_equal(pass(&world, 59), 1);
+        for (int i = 0; i < 3; i++) {
+                set_with(&world, "ill/3", IMPACT_PERSON);
+                assert_int_equal(pass(&world, HOUR), 2);
+                set_with(&world, "ill/3", IMPACT_NONE);
+                assert_int_equal(pass(&world, HOUR), 2);
+        }
+        assert_int_equal(impact_read(last(&world)), IMPACT_PERSON);
+}
+
+static void test_a_filter_tells_what_comes_to_qualify_and_its_end(void **state) {
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        world.only = IMPACT_VISITORS;
+        set_with(&world, "machine/3", IMPACT_PERSON);
+        set_with(&world, "unit/a", IMPACT_NONE);
+        set_with(&world, "recovered/a", IMPACT_NONE);
+        assert_int_equal(pass(&world, HOUR), 0);
+        set_with(&world, "unit/a", IMPACT_VISITORS);
+        assert_int_equal(pass(&world, MINUTE), 0);
+        assert_int_equal(pass(&world, 1), 1);
+        expect_counts(&world, 1, 0, 1);
+        assert_int_equal(json_int(json_array_get(json_object_get(last(&world), "problems"), 0), "since"), START);
+        set_with(&world, "unit/a", IMPACT_NONE);
+        assert_int_equal(pass(&world, HOUR), 1);
+        (void)set(&world, "problems", "unit/a", false);
+        assert_int_equal(pass(&world, HOUR), 2);
+        assert_int_equal(impact_read(json_array_get(json_object_get(last(&world), "over"), 0)), IMPACT_VISITORS);
+        assert_int_equal(impact_read(last(&world)), IMPACT_PERSON); /* the machine is still down */
+        assert_int_equal(json_object_clear(json_object_get(world.selection, "problems")), 0);
+        assert_int_equal(pass(&world, (int64_t)24 * HOUR), 2);
+        assert_int_equal(json_object_size(json_object_get(world.ledger, "entries")), 0);
 }
 
 static void test_recovery_is_told_at_once_and_is_never_over(void **state) {
@@ -354,6 +495,13 @@ int main(void) {
                 cmocka_unit_test(test_a_heartbeat_keeps_its_interval),
                 cmocka_unit_test(test_problem_and_its_end_must_last),
                 cmocka_unit_test(test_titles_call_a_service_by_its_name),
+                cmocka_unit_test(test_a_cause_and_its_consequence_are_one_problem),
+                cmocka_unit_test(test_a_consequence_that_outlasts_its_cause_does_not_begin_anew),
+                cmocka_unit_test(test_a_told_problem_is_not_over_by_becoming_a_consequence),
+                cmocka_unit_test(test_a_late_consequence_is_told_only_if_it_outlasts_its_cause),
+                cmocka_unit_test(test_an_ill_machine_that_goes_down_is_news),
+                cmocka_unit_test(test_an_illness_is_told_again_once_when_it_comes_to_need_a_person),
+                cmocka_unit_test(test_a_filter_tells_what_comes_to_qualify_and_its_end),
                 cmocka_unit_test(test_recovery_is_told_at_once_and_is_never_over),
                 cmocka_unit_test(test_day_of_flapping_sends_few),
                 cmocka_unit_test(test_dead_machine_and_its_units_share_a_message),

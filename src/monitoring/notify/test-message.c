@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "monitoring/notify/mail.h"
 #include "monitoring/notify/message.h"
+#include "monitoring/status/model/problem.h"
 
 static NotifyRequest make_for(const char *url, const char *form, const char *text, int count) {
         json_auto_t *message = json_pack("{s:s, s:i, s:[]}", "status", "problem", "problemCount", count, "problems");
@@ -133,6 +134,28 @@ static void test_telegram_gets_no_tags(void **state) {
                             "<pre>[faering] &lt;/pre&gt;&amp;\n&lt;/pre&gt;&amp; (since 1970-01-01 00:00 UTC)</pre>");
 }
 
+static void test_each_form_has_the_impact_also_when_the_consequences_do_not_fit(void **state) {
+        static const char *const forms[] = {"json", "ntfy", "slack", "discord", "gotify", "telegram", "mattermost"};
+        _cleanup_free_ char *text = repeat("a", 450);
+        json_auto_t *message = json_pack("{s:s, s:i, s:[{s:s, s:i, s:[]}]}", "status", "problem", "problemCount", 1,
+                                         "problems", "text", "cause", "consequenceCount", 12, "consequences");
+        json_t *consequences = json_object_get(json_array_get(json_object_get(message, "problems"), 0), "consequences");
+
+        (void)state;
+        assert_int_equal(impact_write(message, IMPACT_VISITORS), 0);
+        for (int i = 0; i < 10; i++)
+                (void)json_array_append_new(consequences, json_pack("{s:s}", "text", text));
+        for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+                const NotifyTarget target = {.form = forms[i], .url = "https://host/sendMessage?chat_id=1"};
+                _cleanup_(notify_request_deinit) NotifyRequest request = {0};
+
+                assert_int_equal(notify_request_make(message, &target, &request), 0);
+                assert_non_null(strstr(request.body, "  - aaa"));
+                assert_non_null(strstr(request.body, "  - And "));
+                assert_non_null(strstr(request.body, "Visitors are affected, but nobody has to act."));
+        }
+}
+
 static void test_mail_has_short_lines_and_only_our_headers(void **state) {
         _cleanup_free_ char *text = repeat("ä=語\r\nBcc: x@host ", 20);
         _cleanup_(notify_request_deinit) NotifyRequest request = make("email", text, 2);
@@ -230,6 +253,7 @@ int main(void) {
                 cmocka_unit_test(test_a_character_beyond_the_basic_plane_counts_twice),
                 cmocka_unit_test(test_discord_and_mattermost_get_one_block_of_code),
                 cmocka_unit_test(test_telegram_gets_no_tags),
+                cmocka_unit_test(test_each_form_has_the_impact_also_when_the_consequences_do_not_fit),
                 cmocka_unit_test(test_mail_has_short_lines_and_only_our_headers),
                 cmocka_unit_test(test_only_plain_addresses_are_valid),
                 cmocka_unit_test(test_mail_greets_with_a_full_name),

@@ -1,4 +1,5 @@
 /* Which states of a receiver are problems, and silence the heartbeat. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -23,7 +24,7 @@ static void test_what_counts_as_failing(void **state) {
                 {"{\"failures\":1,\"failedAt\":100,\"retry\":3700}", "1 attempt has failed"},
                 {"{\"testFailure\":\"why\"}", "The last test"},
                 {"{\"unusable\":\"why\"}", "cannot be used: why."},
-                {"{\"format\":3}", "format 3"},
+                {"{\"format\":4}", "format 4"},
         };
 
         (void)state;
@@ -46,10 +47,25 @@ static void test_a_sender_of_an_earlier_release_is_reported(void **state) {
         assert_non_null(strstr(json_text(json_array_get(problems, 0), "text"), "m1 sends and runs an earlier release"));
 }
 
+static void test_a_sender_that_cannot_filter_hands_over(void **state) {
+        json_auto_t *records = make_records("{}", 2);
+        json_t *receiver = json_object_get(json_object_get(records, "receivers"), "chat");
+
+        (void)state;
+        assert_false(notify_records_outdate_sender(records));
+        assert_int_equal(json_object_set_new(receiver, "format", json_integer(NOTIFY_FORMAT_ONLY)), 0);
+        assert_int_equal(json_object_set_new(receiver, "only", json_string("person")), 0);
+        assert_true(notify_records_outdate_sender(records));
+        assert_int_equal(notify_receiver_only(receiver), IMPACT_PERSON);
+        assert_int_equal(json_object_set_new(receiver, "only", json_string("weekends")), 0);
+        assert_int_equal(notify_records_check(records, receiver, NULL), -EBADMSG);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_what_counts_as_failing),
                 cmocka_unit_test(test_a_sender_of_an_earlier_release_is_reported),
+                cmocka_unit_test(test_a_sender_that_cannot_filter_hands_over),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

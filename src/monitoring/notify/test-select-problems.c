@@ -58,6 +58,33 @@ static void test_each_part_of_offsite_is_a_problem_of_its_own(void **state) {
         assert_false(notify_selection_knows(selection, "offsite/check"));
 }
 
+static void test_a_consequence_hides_no_problem_with_another_cause(void **state) {
+        json_auto_t *report = parse("{'unitsCurrent':true,'machines':[{'name':'m3','id':'3'}],'problems':["
+                                    "{'kind':'ill','subject':'m3'},{'kind':'no-margin','cause':'m3'},"
+                                    "{'kind':'daemon','subject':'m3','cause':'m3'},"
+                                    "{'kind':'entrance','subject':'m3','cause':'m3'},"
+                                    "{'kind':'entrance','text':'own','needsPerson':true},"
+                                    "{'kind':'firewall','visitorsAffected':true}]}");
+        json_auto_t *selection = notify_select_cluster_problems(NULL, report, "m1");
+        const json_t *problems = json_object_get(selection, "problems");
+        const json_t *entrance = json_object_get(problems, "entrance/");
+
+        (void)state;
+        assert_int_equal(json_array_size(json_object_get(json_object_get(problems, "ill/3"), "consequences")), 3);
+        assert_string_equal(json_text(json_object_get(problems, "machine/3"), "cause"), "ill/3");
+        assert_null(json_object_get(entrance, "cause"));
+        assert_string_equal(json_text(entrance, "text"), "own");
+        assert_int_equal(impact_read(entrance), IMPACT_BOTH);
+}
+
+static void test_an_illness_is_not_over_when_its_machine_goes_down(void **state) {
+        json_auto_t *selection = look("{}", true);
+
+        (void)state;
+        assert_true(notify_selection_knows(selection, "ill/1"));
+        assert_false(notify_selection_knows(selection, "ill/2"));
+}
+
 static void test_a_service_keeps_its_subject_and_gets_its_name(void **state) {
         json_auto_t *facts = parse("{'services':['shop/web']}");
         json_auto_t *report =
@@ -177,6 +204,8 @@ int main(void) {
                 cmocka_unit_test(test_a_writer_is_not_gone_because_its_machine_is_silent),
                 cmocka_unit_test(test_reboot_explains_only_its_own_problems),
                 cmocka_unit_test(test_each_part_of_offsite_is_a_problem_of_its_own),
+                cmocka_unit_test(test_a_consequence_hides_no_problem_with_another_cause),
+                cmocka_unit_test(test_an_illness_is_not_over_when_its_machine_goes_down),
                 cmocka_unit_test(test_a_service_keeps_its_subject_and_gets_its_name),
                 cmocka_unit_test(test_hidden_facts_are_unknown),
                 cmocka_unit_test(test_networks_are_told_by_the_name_of_their_machine),

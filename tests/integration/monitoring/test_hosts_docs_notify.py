@@ -157,9 +157,9 @@ def test_names_bundles_and_later_formats(host: Host, receiver: Receiver) -> None
     assert "add the URL again" in notify_refusal(host, "test")
     assert re.match("Updated .* 5min", host.sh(f"faering notify add {receiver.url()}"))
     assert "json-2" in host.sh(f"faering files replace-key; faering notify add {receiver.url('other')}; faering notify test")
-    host.sh("""faering store set /_faering/notify/receivers/later '{"format":3}'""")
+    host.sh("""faering store set /_faering/notify/receivers/later '{"format":4}'""")
     for text in (host.sh("faering status"), notify_refusal(host, "test"), notify_refusal(host, "remove", "later")):
-        assert "format 3, and this release reads format 2" in text
+        assert "format 4, and this release reads format 3" in text
     host.sh("faering store rm /_faering/notify/receivers/later")
     remove_receivers(host)
 

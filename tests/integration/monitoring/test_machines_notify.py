@@ -1,7 +1,9 @@
 """Notifications on local machines, which have no systemd and no list of machines."""
 import contextlib
 import ctypes
+import json
 import os
+import re
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -56,6 +58,38 @@ def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
                 receiver.wait("problems", "majority", "m2")
             finally:
                 booting.kill()
+
+
+def test_a_receiver_gets_only_what_it_has_asked_for(tmp_path: Path) -> None:
+    def told(name: str) -> list[str]:
+        return [item["subject"] for to, _, message in receiver.requests if to == name for item in message["problems"]]
+
+    with Machines(tmp_path, 1) as one, receiving(lambda: network_of(one.status()["m1"]["pid"]), "10.66.0.11") as receiver:
+        app = Application(prepare(one), "shop", {"web": service()})
+        app.deploy()
+        one.sh("m1", f"faering notify add {receiver.url()} --after 1s")
+        assert "ONLY" not in one.sh("m1", "faering notify list")
+        add_pager = f"faering notify add {receiver.url('pager')} --name pager"
+        assert "--only: expected" in one.sh("m1", f"! {add_pager} --only weekends 2>&1")
+        assert "does not take --only" in one.sh("m1", f"! {add_pager} --only person --every 1min 2>&1")
+        one.sh("m1", f"{add_pager} --only visitors")
+        assert "a problem that affects visitors has lasted 1s" in one.sh("m1", f"{add_pager} --after 1s")
+        assert re.search(r"ONLY\n(.*\n)?pager .* visitors\n", one.sh("m1", "faering notify list"))
+        assert json.loads(one.sh("m1", f"{STORE} get /_faering/notify/receivers/pager"))["format"] == 3
+
+        one.write("m1", "/root/broken.service", "[Service]\nExecStart=/bin/false\n")
+        one.sh("m1", "faering fleet start --no-block /root/broken.service")
+        message = receiver.wait("problems", "unit", "broken.service")
+        assert message["text"].endswith("Visitors are not affected, but a person must act.")
+        assert (message["visitorsAffected"], message["needsPerson"]) == (False, True)
+        one.sh("m1", "docker stop shop.web.1")
+        assert wait_for("the pager is told", lambda: told("pager")) == ["shop-web@1.service"]
+        app.app("start")
+        wait_for("it is told of the end", lambda: any(to == "pager" and message["over"] for to, _, message in receiver.requests))
+
+        one.sh("m1", f"{add_pager} --only all")
+        assert json.loads(one.sh("m1", f"{STORE} get /_faering/notify/receivers/pager"))["format"] == 1
+        wait_for("it is told of the rest", lambda: "broken.service" in told("pager"))
 
 
 @pytest.mark.variant

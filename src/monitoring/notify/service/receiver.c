@@ -153,6 +153,7 @@ static json_t *advance(const Receiver *receiver, const json_t *before, const Not
         int64_t wanted;
 
         look.after = notify_number(receiver->record, "after");
+        look.only = notify_receiver_only(receiver->record);
         random_secret(&look.random, sizeof(look.random));
         if (!ledger || (outcome && notify_ledger_settle(ledger, outcome, look.machine, look.now) < 0) ||
             notify_ledger_observe(ledger, &look, &wanted) < 0)

@@ -31,7 +31,7 @@ void receivers_sweep_files(const json_t *records);
 
 Receiver *receiver_free(Receiver *receiver); /* returns the next one */
 
-/* These fill in `after` and `random` of the look, and lower *next to the time at which they want another. */
+/* These fill in `after`, `only` and `random` of the look, and lower *next to the time at which they want another. */
 int receiver_serve_own(Receiver *receiver, NotifyLook look, int64_t *next);
 int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error);
 
