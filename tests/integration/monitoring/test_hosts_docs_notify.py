@@ -15,7 +15,7 @@ from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from laptops import keyholder, prepare_ssh
 from pages import HostsReader
 from receivers import SECRET, Receiver, notify_refusal, program, receiving, remove_receivers
-from released_build import boot_build, released_fixture  # pylint: disable=unused-import
+from released_build import LAST_RELEASE, boot_build, build_release, released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.variant]
@@ -199,3 +199,21 @@ def test_the_receivers_wait_during_a_fall_back(released: Path, host: Host, recei
     boot_build(host, BUILD)
     receiver.wait("over", "unit", "homeless.service")
     assert len(receiver.about("problems", "unit", "homeless.service")) == 1
+
+
+@pytest.mark.full
+def test_the_last_release_does_not_ignore_a_filter(host: Host, receiver: Receiver) -> None:
+    remove_receivers(host)
+    host.sh(f"faering notify add {receiver.url()} --after 2s; faering notify add {receiver.url('pager')} --name pager --after 1s --only visitors")
+    start_service(host, "first", HOMELESS)
+    receiver.wait("problems", "unit", "first.service")
+    boot_build(host, build_release(LAST_RELEASE))
+    wait_for("fleet works", lambda: host.sh("fleetctl destroy first"))
+    start_service(host, "second", HOMELESS)
+    receiver.wait("problems", "unit", "second.service")
+    receiver.wait("over", "unit", "first.service")
+    assert "pager cannot be used: its records have format 3" in host.sh("faering status")
+    boot_build(host, BUILD)
+    wait_for("fleet works", lambda: host.sh("fleetctl destroy second"))
+    receiver.wait("over", "unit", "second.service")
+    assert not receiver.messages("pager")
