@@ -284,3 +284,7 @@ json_t *notify_select_voter_problems(const char *machine, const char *why) {
                 return NULL;
         return json_pack("{s:{s:O}}", "problems", key, problem);
 }
+
+json_t *notify_select_ill_voter_problems(void) {
+        return json_pack("{s:{s:b}}", "unknown", "majority", true);
+}

@@ -43,4 +43,7 @@ json_t *notify_select_cluster_problems(const json_t *facts, const json_t *report
 /* What a voter sees of its own majority. `why` is NULL while it has one. */
 json_t *notify_select_voter_problems(const char *machine, const char *why);
 
+/* Takes the place of that while the sender reports this voter's illness, of which the missing store is a consequence. */
+json_t *notify_select_ill_voter_problems(void);
+
 bool notify_selection_knows(const json_t *selection, const char *key);

@@ -21,11 +21,13 @@
 #include "monitoring/notify/records.h"
 #include "monitoring/status/backup-record.h"
 #include "monitoring/status/fleet-ports.h"
+#include "monitoring/status/ill-machine.h"
 #include "monitoring/status/model/fact.h"
 #include "monitoring/status/report.h"
 #include "monitoring/status/ways.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
+#define GLANCE_TIMEOUT (2 * USEC_PER_SEC)
 
 /* A machine learns of a role's new holder with its next check, which can begin and end within 3 s. */
 enum { ROLE_LAG_SEC = 3, ROLE_PAUSE_USEC = 250000 };
@@ -469,6 +471,22 @@ static int add_fleet(Gathering *gathering, FactsProbes probes, Error *error) {
                 await_pending_backups(fleet, machines, json_object_get(facts, "usage"));
         }
         return 0;
+}
+
+bool facts_is_own_illness_known(void) {
+        _cleanup_(fleet_client_deinit) FleetClient fleet = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error = ERROR_NONE;
+        const json_t *own;
+
+        if (fleet_client_open(&fleet, &error) < 0)
+                return false;
+        if (fleet_client_get(&fleet, "/faering/v1/overview", NULL, GLANCE_TIMEOUT, &answer, &error) < 0)
+                return false;
+        if (!json_flag(answer.json, "current"))
+                return false;
+        own = json_find(json_object_get(answer.json, "machines"), "id", json_text(answer.json, "machine"));
+        return ill_machine_read(answer.json, json_object_get(own, "illness")).illnesses != 0;
 }
 
 /* ---- all ---- */

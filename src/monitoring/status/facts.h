@@ -1,6 +1,7 @@
 #pragma once
 /* Finds out what report.h needs, from this machine or through a context. It needs no majority and changes nothing. */
 #include <jansson.h>
+#include <stdbool.h>
 
 #include "base/error.h"
 
@@ -17,3 +18,9 @@ typedef enum FactsProbes {
  * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.
  */
 int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error);
+
+/*
+ * Whether this machine is ill, and its fleet is in touch with a majority all the same, as it is through another machine's
+ * store when its own has failed with the disk. False if fleet does not answer within two seconds.
+ */
+bool facts_is_own_illness_known(void);

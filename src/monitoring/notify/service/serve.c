@@ -268,7 +268,9 @@ static int work_with_store(Server *server, Error *error) {
 
 /* Returns whether a message is under way. *pause is lowered to what the ledgers want. */
 static bool watch_majority(Server *server, const char *why, int64_t *pause) {
-        json_auto_t *selection = notify_select_voter_problems(server->name, why);
+        const bool is_explained = why && server->receivers && facts_is_own_illness_known();
+        json_auto_t *selection =
+                is_explained ? notify_select_ill_voter_problems() : notify_select_voter_problems(server->name, why);
         const NotifyLook look = make_look(server, selection, server->started);
         int64_t next = look.now + *pause;
         bool is_sending = false;
