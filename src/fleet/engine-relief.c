@@ -140,6 +140,15 @@ static int move_unit(Engine *engine, Picture *picture, PictureUnit *unit, const 
 
 /* ---- units with data ---- */
 
+static void note_failed_moves(const Engine *engine) {
+        map_foreach (registry_transfers(engine->registry), entry) {
+                RegistryTransfer *known = entry->value;
+
+                if (known->record.is_for_illness && transfer_has_failed(&known->record) && known->failed_since == 0)
+                        known->failed_since = engine->now;
+        }
+}
+
 /* The pause doubles with each recent failure. IDs begin with their time, so a new leader counts the same ones. */
 static Usec find_pause(const Engine *engine, const char *volume) {
         char oldest[COPY_ID_SIZE];
@@ -157,13 +166,11 @@ static Usec find_pause(const Engine *engine, const char *volume) {
 }
 
 static bool may_try_move(Engine *engine, const Fate *fate) {
-        RegistryTransfer *last = fate_find_move(engine->registry, fate->group.volumes.items[0]);
+        const RegistryTransfer *last = fate_find_move(engine->registry, fate->group.volumes.items[0]);
         const Usec pause = find_pause(engine, fate->group.volumes.items[0]);
 
         if (!last || !transfer_has_failed(&last->record))
                 return true;
-        if (last->failed_since == 0)
-                last->failed_since = engine->now;
         if (engine->now >= last->failed_since + pause)
                 return true;
         engine_look_again_at(engine, last->failed_since + pause);
@@ -201,7 +208,12 @@ int engine_check_relief(const Engine *engine, const Transfer *transfer, Error *w
         const RegistryMachine *to = registry_machine(engine->registry, transfer->to);
         const RegistryMachine *home = registry_machine(engine->registry, transfer->from);
 
-        if (!transfer->is_for_illness || transfer->kind != TRANSFER_MOVE || transfer->step > STEP_SENDING)
+        if (!transfer->is_for_illness || transfer->kind != TRANSFER_MOVE)
+                return 0;
+        /* While the volumes are held, their home cannot report that they are unreadable. */
+        if (transfer->step == STEP_STOPPING && registry_illness(home)->ill & ILLNESS_BIT(ILLNESS_DISK_HANGS))
+                return error_set(why, -ECANCELED, "its services cannot stop, because a disk hangs");
+        if (transfer->step > STEP_SENDING)
                 return 0;
         if (home && home->present && !illness_moves_work(registry_illness(home)))
                 return error_set(why, -ECANCELED, "its machine is no longer ill");
@@ -240,6 +252,7 @@ int engine_relieve(Engine *engine, Picture *picture) {
         _cleanup_string_list_ StringList ordered = {0};
 
         engine->has_ill_machine = registry_has_ill_machine(engine->registry);
+        note_failed_moves(engine);
         if (tend_records(engine, picture) < 0)
                 return -ENOMEM;
         for (size_t i = 0; engine->has_ill_machine && i < picture->units.length; i++) {
