@@ -33,6 +33,12 @@ void agent_illness_deinit(Agent *agent) {
 
 /* ---- what to probe ---- */
 
+static bool is_container(const Agent *agent, const PictureUnit *unit) {
+        const RegistryUnit *known = registry_unit(agent->registry, picture_unit_name(unit));
+
+        return known && *recorder_application_of(known->text).text;
+}
+
 /* Without memory a volume is left out until the next change. */
 static void list_work(Agent *agent, const Picture *picture) {
         const PictureMachine *self = picture_machine(picture, agent->machine);
@@ -40,18 +46,22 @@ static void list_work(Agent *agent, const Picture *picture) {
 
         string_list_deinit(&state->volumes.all);
         string_list_deinit(&state->volumes.vital);
-        state->has_containers = false;
+        state->engine_use = ENGINE_UNUSED;
         for (size_t i = 0; self && i < self->occupants.length; i++) {
                 const PictureUnit *unit = self->occupants.items[i];
                 const UnitRequirements *asks = unit->requirements;
-                const RegistryUnit *known = registry_unit(agent->registry, picture_unit_name(unit));
 
-                state->has_containers |= known && *recorder_application_of(known->text).text;
+                if (is_container(agent, unit))
+                        state->engine_use = ENGINE_USED;
                 (void)string_list_add_all(&state->volumes.all, &asks->volumes);
                 if (asks->copying.recover_after > 0 || asks->networking.n_roles > 0)
                         (void)string_list_add_all(&state->volumes.vital, &asks->volumes);
         }
         string_list_sort(&state->volumes.all);
+        for (size_t i = 0; self && !self->only_votes && state->engine_use == ENGINE_UNUSED && i < picture->units.length;
+             i++)
+                if (is_container(agent, picture->units.items[i]))
+                        state->engine_use = ENGINE_IN_RESERVE;
 }
 
 /* 0: the machine has no part in the tunnel now. */
@@ -256,7 +266,8 @@ static void take_samples(Agent *agent) {
         signs_note_echo(signs, &round, state->registration->sent);
         probes->disks(probes, &state->volumes, agent->now, &disks);
         signs_note_disks(signs, &disks, agent->now);
-        if (state->has_containers || state->verdict.ill & ILLNESSES_OF_ENGINE)
+        signs->needs_engine = state->engine_use == ENGINE_USED || state->verdict.ill & ILLNESSES_OF_ENGINE;
+        if (signs->needs_engine || state->engine_use == ENGINE_IN_RESERVE)
                 answer = probes->engine(probes, agent->now, &problem);
         signs_note_engine(signs, answer, &problem, agent->now);
         TEXT_COPY(signs->vanished, state->vanished.length > 0 ? state->vanished.items[0] : "");

@@ -174,6 +174,12 @@ typedef struct AgentMemory {
         WallUsec heard;  /* of the latest kill; 0: there was none */
 } AgentMemory;
 
+typedef enum EngineUse {
+        ENGINE_UNUSED,
+        ENGINE_IN_RESERVE, /* applications run only on other machines */
+        ENGINE_USED,
+} EngineUse;
+
 /* See agent-illness.c. */
 typedef struct AgentIllness {
         Probes *probes; /* NULL: the machine does not judge itself */
@@ -186,7 +192,7 @@ typedef struct AgentIllness {
         ProbedVolumes volumes;
         bool has_changed;        /* something that `volumes` and `peers` follow from */
         EchoPeers peers;
-        bool has_containers;     /* a unit of an application is placed here */
+        EngineUse engine_use;
         uint64_t presence;       /* the number of the last event of this machine's presence that was counted */
         StringList vanished;     /* volumes whose files have gone while their units ran */
         StringList unsendable;   /* volumes on a broken disk that the copier could not read */

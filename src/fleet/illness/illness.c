@@ -157,9 +157,10 @@ bool illness_may_keep_containers(const Illness *illness) {
 bool illness_is_better(const Illness *to, const Illness *from, IllnessSet harms) {
         const IllnessSet shared = to->ill | to->suspected;
 
+        if (shared & ILLNESSES_OF_ENGINE)
+                return false;
         if (harms & ILLNESSES_OF_BROKEN_DISK)
-                return !(to->ill & (ILLNESSES_OF_DISK | ILLNESSES_OF_ENGINE)) &&
-                       !(to->suspected & harms & ILLNESSES_OF_BROKEN_DISK);
+                return !(to->ill & ILLNESSES_OF_DISK) && !(to->suspected & harms & ILLNESSES_OF_BROKEN_DISK);
         return !(to->ill & ~from->ill) && harms & ~shared;
 }
 

@@ -105,12 +105,13 @@ static const char *describe_disk(const DiskSigns *disk, IllnessKind kind) {
 /* ---- the rest of the machine ---- */
 
 static Finding judge_engine(const Signs *signs, Usec now) {
-        const Usec lasted = now - signs->engine_since;
+        const Usec lasted = min_of(now - signs->engine_since, signs->needs_engine ? USEC_INFINITY : ENGINE_SUSPECTED);
 
         if (signs->engine == ENGINE_UNREACHED)
                 return (Finding){ILLNESS_ENGINE_SILENT, degree_of(lasted, ENGINE_SUSPECTED, ENGINE_SILENT_AFTER)};
         if (signs->engine == ENGINE_CANNOT_START)
-                return (Finding){ILLNESS_ENGINE_FAILING, degree_of(lasted, 0, ENGINE_FAILING_AFTER)};
+                return (Finding){ILLNESS_ENGINE_FAILING,
+                                 degree_of(signs->needs_engine ? lasted : 0, 0, ENGINE_FAILING_AFTER)};
         return (Finding){ILLNESS_ENGINE_SILENT, DEGREE_NONE};
 }
 

@@ -32,6 +32,7 @@ typedef struct Signs {
         EngineAnswer engine;
         Usec engine_since; /* since when that is the answer */
         Error engine_problem;
+        bool needs_engine; /* otherwise it only matters to work that might flee here */
 
         unsigned
                 lossy_rounds; /* a bit for each of the last SIGN_ROUNDS: every peer has missed an answer, and some came */

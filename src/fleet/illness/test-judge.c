@@ -32,6 +32,7 @@ static Patient healthy(void) {
                 .engine = ENGINE_WORKS,
                 .echo = {.peers = 2, .sent = 10, .answered = {10, 10}},
                 .has_store = true,
+                .signs = {.needs_engine = true},
                 .now = BEGIN,
         };
 }
@@ -175,6 +176,15 @@ static void test_the_engine_may_restart(_unused_ void **state) {
         assert_string_equal(patient.verdict.detail, "no cgroup");
 }
 
+static void test_a_machine_without_containers_may_have_no_engine(_unused_ void **state) {
+        Patient patient = healthy();
+
+        patient.signs.needs_engine = false;
+        patient.engine = ENGINE_UNREACHED;
+        expect_no_illness_for(&patient, 100);
+        assert_int_equal(patient.verdict.suspected, ILLNESS_BIT(ILLNESS_ENGINE_SILENT));
+}
+
 static void test_a_silent_tunnel_needs_a_store_that_answers(_unused_ void **state) {
         Patient patient = healthy(), cut_off = healthy();
 
@@ -278,6 +288,7 @@ int main(void) {
                 cmocka_unit_test(test_a_slow_disk_that_finishes_writes_does_not_hang),
                 cmocka_unit_test(test_a_disk_without_figures_gets_more_time),
                 cmocka_unit_test(test_the_engine_may_restart),
+                cmocka_unit_test(test_a_machine_without_containers_may_have_no_engine),
                 cmocka_unit_test(test_a_silent_tunnel_needs_a_store_that_answers),
                 cmocka_unit_test(test_one_bad_peer_is_not_this_machines_fault),
                 cmocka_unit_test(test_heavy_loss_is_an_illness_and_light_loss_is_none),
