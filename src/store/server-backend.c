@@ -1,6 +1,7 @@
 /* What the API asks of the server. */
 #include <errno.h>
 
+#include "base/log.h"
 #include "store/cluster/membership.h"
 #include "store/log/disk-directory.h"
 #include "store/server-internal.h"
@@ -42,6 +43,18 @@ static void backend_change_member(void *userdata, StoreMemberChange *change, Sto
                 done(data, &(StoreOutcome){.r = -ESHUTDOWN});
         else
                 membership_change(&membership, change, done, data);
+}
+
+static bool backend_hand_over(void *userdata, const uint64_t *heirs, size_t count) {
+        Server *server = userdata;
+        RaftIds ids = {0};
+
+        for (size_t i = 0; i < count; i++)
+                (void)raft_ids_add(&ids, heirs[i]); /* it has room for all members */
+        if (!replica_hand_over_among(server->replica, &ids))
+                return false;
+        log_info("handing leadership over on request");
+        return true;
 }
 
 static void backend_status(void *userdata, StoreStatus *ret_status) {
@@ -163,6 +176,7 @@ const StoreBackend server_backend = {
         .propose = backend_propose,
         .read_index = backend_read_index,
         .change_member = backend_change_member,
+        .hand_over = backend_hand_over,
         .status = backend_status,
         .members = backend_members,
         .followers = backend_followers,

@@ -61,6 +61,7 @@ struct Server {
         WallUsec started, leader_since;
         uint64_t leader_changes;
         uint64_t clock_starts; /* as logged last */
+        uint64_t outruns; /* that the log has told of */
         Error failure;
         int failed;
 };

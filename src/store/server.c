@@ -104,6 +104,15 @@ static void server_note_clock(Server *server) {
         log_debug("no other member knows the cluster time: TTLs continue from this machine's clock");
 }
 
+static void server_note_outrun(Server *server) {
+        uint64_t outruns = replica_counts(server->replica).outruns;
+
+        if (outruns == server->outruns)
+                return;
+        server->outruns = outruns;
+        log_warning("a write to the log hangs, while the other members have made theirs: handing leadership over");
+}
+
 /* What came before the stop is answered first, and whoever still takes this member for the leader is served. */
 static bool server_may_close(const Server *server) {
         Usec stay = STOP_HEARTBEATS * server->settings->heartbeat_msec * USEC_PER_MSEC;
@@ -203,6 +212,7 @@ static void server_run(Server *server) {
         peers_flush(server->peers);
         server_note_leader(server);
         server_note_clock(server);
+        server_note_outrun(server);
         server_consider_end(server);
         if (!server->closing) {
                 server_refresh_members(server);

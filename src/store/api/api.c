@@ -28,6 +28,7 @@ static const struct {
         {"/v2/machines", false, machines_handle},
         {"/faering/v1/backup", false, backup_handle},
         {"/faering/v1/guard", false, guard_handle},
+        {"/faering/v1/hand-over", false, hand_over_handle},
         {"/faering/v1/members", false, view_handle},
         {"/v2/stats/store", false, stats_store_handle},
         {"/v2/stats/self", false, stats_self_handle},
@@ -303,7 +304,8 @@ static void fail_cluster(Api *api, HttpRequest *request, const char *why) {
 static bool reaches_cluster(size_t route, const HttpRequest *request) {
         HttpMethod method = http_request_method(request);
 
-        if (routes[route].handle == keys_handle || routes[route].handle == config_log_handle)
+        if (routes[route].handle == keys_handle || routes[route].handle == config_log_handle ||
+            routes[route].handle == hand_over_handle)
                 return false;
         return routes[route].handle == backup_handle || (method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD);
 }

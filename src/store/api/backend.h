@@ -89,6 +89,10 @@ typedef struct StoreBackend {
          * when r > 0. NULL: the members of this server cannot be changed. */
         void (*change_member)(void *userdata, StoreMemberChange *change, StoreDone done, void *data);
 
+        /* Begins to hand the lead to one of these members, while this one leads. False: none of them can take it. NULL:
+         * this server has no others. */
+        bool (*hand_over)(void *userdata, const uint64_t *heirs, size_t count);
+
         /* Filled anew at each call; strings are borrowed for the time of the handler. */
         void (*status)(void *userdata, StoreStatus *ret_status);
 

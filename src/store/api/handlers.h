@@ -10,6 +10,7 @@ void auth_users_handle(Api *api, HttpRequest *request, Slice path);
 void members_handle(Api *api, HttpRequest *request, Slice path);
 void backup_handle(Api *api, HttpRequest *request, Slice path);
 void guard_handle(Api *api, HttpRequest *request, Slice path);
+void hand_over_handle(Api *api, HttpRequest *request, Slice path);
 void view_handle(Api *api, HttpRequest *request, Slice path);
 void machines_handle(Api *api, HttpRequest *request, Slice path);
 void stats_store_handle(Api *api, HttpRequest *request, Slice path);

@@ -19,6 +19,7 @@ api_sources = files(
   'form.c',
   'guard-handler.c',
   'guard.c',
+  'hand-over.c',
   'keys-counts.c',
   'keys-request.c',
   'keys-response.c',

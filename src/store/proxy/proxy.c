@@ -12,6 +12,7 @@
 #define MEMBERS_ANSWER (5 * USEC_PER_SEC)
 #define MEMBERS_BODY_MAX ((size_t)4 << 20)
 #define CONFIG_PATH "/v2/config/local/proxy"
+#define HAND_OVER_PATH "/faering/v1/hand-over"
 
 enum {
         RETRY_MSEC = 1000,              /* between questions for members while none is known */
@@ -371,6 +372,8 @@ void proxy_handle(void *userdata, HttpRequest *request) {
 
         if (get && slice_equals(http_request_path(request), slice_from(CONFIG_PATH)))
                 respond_config(proxy, request);
+        else if (slice_equals(method, slice_from("POST")) && slice_equals(http_request_path(request), slice_from(HAND_OVER_PATH)))
+                http_respond(request, 204, "", (Slice){"", 0}); /* a proxy never leads, and no other machine is meant */
         else if (proxy->config.readonly && !get)
                 http_respond(request, 501, "", (Slice){"", 0});
         else

@@ -159,6 +159,9 @@ struct Replica {
         uint64_t durable_commit;
         RaftMessages local;     /* responses of the disk and the tree to the core, to be stepped */
 
+        /* lead.c */
+        Usec outrun_since; /* the others have committed what this leader's write under way has; 0: they have not */
+
         /* proposals.c */
         uint64_t next_request;
         List proposals; /* by deadline */
@@ -235,6 +238,9 @@ void replica_deliver(Replica *replica, RaftMessages *responses);
 
 /* The cluster's time, as what came into the log in `term` has it. */
 void replica_note_cluster_time(Replica *replica, uint64_t term, WallUsec time);
+
+/* lead.c */
+void lead_tick(Replica *replica);
 
 /* apply.c */
 int apply_message(Replica *replica, RaftMessage *message);

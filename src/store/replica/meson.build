@@ -6,6 +6,7 @@ store_replica_sources = files(
   'follower-latency.c',
   'force.c',
   'frame.c',
+  'lead.c',
   'make-snapshot.c',
   'members.c',
   'persist.c',

@@ -170,6 +170,7 @@ bool persist_job_done(Replica *replica, DiskJob *job, int r) {
         if (job != replica->write_job)
                 return false;
         replica->write_job = NULL;
+        replica->outrun_since = 0; /* the disk is slow at most */
         r = log_end_write(replica->log, r);
         if (r < 0)
                 replica_fail(replica, r, "writing the log failed, so nothing more may be acknowledged: the server stops and "

@@ -334,6 +334,7 @@ void replica_tick(Replica *replica, Usec now, WallUsec wall) {
                 return;
         requests_expire(replica);
         changes_tick(replica);
+        lead_tick(replica);
         transfer_tick(replica);
 }
 
@@ -440,23 +441,6 @@ size_t replica_pending(const Replica *replica) {
 
 bool replica_append_rates(Replica *replica, bool sent, Rate *ret_rate) {
         return rate_window_read(sent ? &replica->appends_sent : &replica->appends_received, replica->now, ret_rate);
-}
-
-bool replica_hand_over(Replica *replica) {
-        RaftStatus status;
-        const RaftPeerStatus *best = NULL;
-
-        if (replica->failure)
-                return false;
-        raft_status(replica->raft, &status);
-        for (size_t i = 0; i < status.length; i++) {
-                const RaftPeerStatus *peer = &status.peers[i];
-
-                if (peer->id != replica->config.id && !peer->learner && raft_peer_answers(peer) &&
-                    (!best || raft_peer_is_fitter(peer, best)))
-                        best = peer;
-        }
-        return best && raft_transfer_leader(replica->raft, best->id) >= 0;
 }
 
 /* ---- work ---- */

@@ -189,6 +189,9 @@ bool replica_is_quiet(const Replica *replica);
 /* Asks for leadership to move to the member that is nearest to it, before a stop. False when there is none. */
 bool replica_hand_over(Replica *replica);
 
+/* The same, but only to one of `heirs`, unless that is NULL. Neither needs this member's disk. */
+bool replica_hand_over_among(Replica *replica, const RaftIds *heirs);
+
 /* ---- work ---- */
 
 /* Carries out all that can be done now. True: there is more to do without any further input; call again soon. */
@@ -221,6 +224,7 @@ typedef struct ReplicaCounts {
         uint64_t proposals, proposals_failed, reads, reads_failed, applied, batches, batch_bytes, snapshots_made,
                 snapshots_sent, snapshots_received, frames_sent, frames_received, frames_bad, appends_sent, appends_received;
         uint64_t applied_index, applied_term;
+        uint64_t outruns;      /* how often it has begun to hand the lead over because its disk hung */
         uint64_t clock_starts; /* how often the wall clock counted: as the whole cluster had been down */
 } ReplicaCounts;
 

@@ -37,6 +37,7 @@ typedef struct Member {
         Disk *disk;
         Replica *replica; /* NULL: down */
         List jobs;
+        bool hangs;          /* its disk does: no job ends */
         WallUsec wall_error; /* of its wall clock */
 } Member;
 
@@ -228,9 +229,11 @@ static inline bool cluster_round(Cluster *cluster) {
 
                 if (!member->replica)
                         continue;
-                busy = busy || !list_is_empty(&member->jobs);
-                member_work(member);
-                busy = replica_run(member->replica) || busy || !list_is_empty(&member->jobs);
+                if (!member->hangs) {
+                        busy = busy || !list_is_empty(&member->jobs);
+                        member_work(member);
+                }
+                busy = replica_run(member->replica) || busy || (!member->hangs && !list_is_empty(&member->jobs));
                 (void)replica_failure(member->replica, &error);
                 assert_string_equal(error.text, "");
         }

@@ -957,6 +957,49 @@ static void test_writes_survive_a_handover(void **state) {
         cluster_deinit(&cluster);
 }
 
+static void test_leader_whose_disk_hangs_hands_over(void **state) {
+        Cluster cluster;
+        Member *leader;
+
+        (void)state;
+        cluster_init(&cluster, 3, 0, 0);
+        cluster_pass(&cluster, 5 * USEC_PER_SEC);
+        leader = cluster_leader(&cluster);
+        leader->hangs = true;
+        assert_int_equal(cluster_set(&cluster, &cluster.members[leader->id % 3], "/a", "1").r, 0);
+        cluster_pass(&cluster, USEC_PER_SEC);
+        assert_ptr_equal(cluster_leader(&cluster), leader);
+        cluster_pass(&cluster, 2 * USEC_PER_SEC);
+        assert_non_null(cluster_leader(&cluster));
+        assert_ptr_not_equal(cluster_leader(&cluster), leader);
+        leader->hangs = false;
+        cluster_pass(&cluster, USEC_PER_SEC);
+        assert_equal_trees(&cluster);
+        cluster_deinit(&cluster);
+}
+
+static void test_lead_stays_while_all_disks_hang(void **state) {
+        const Command command = {.kind = COMMAND_SET, .path = slice_from("/a"), .value = slice_from("1")};
+        Answer answer = {0};
+        Cluster cluster;
+        Member *leader;
+
+        (void)state;
+        cluster_init(&cluster, 3, 0, 0);
+        cluster_pass(&cluster, 5 * USEC_PER_SEC);
+        leader = cluster_leader(&cluster);
+        for (size_t i = 0; i < 3; i++)
+                cluster.members[i].hangs = true;
+        assert_int_equal(replica_propose(leader->replica, &command, on_answer, &answer), 0);
+        cluster_pass(&cluster, 20 * USEC_PER_SEC);
+        for (size_t i = 0; i < 3; i++)
+                cluster.members[i].hangs = false;
+        cluster_pass(&cluster, 5 * USEC_PER_SEC);
+        assert_int_equal(replica_counts(leader->replica).outruns, 0);
+        assert_ptr_equal(cluster_leader(&cluster), leader);
+        cluster_deinit(&cluster);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_one_member_writes_and_restarts),
@@ -992,6 +1035,8 @@ int main(void) {
                 cmocka_unit_test(test_backup_is_another_cluster_with_the_same_keys),
                 cmocka_unit_test(test_backup_of_a_damaged_log_is_refused_and_leaves_nothing),
                 cmocka_unit_test(test_writes_survive_a_handover),
+                cmocka_unit_test(test_leader_whose_disk_hangs_hands_over),
+                cmocka_unit_test(test_lead_stays_while_all_disks_hang),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
