@@ -84,6 +84,7 @@ API_HANDLER(api_network_connect);
 API_HANDLER(api_network_disconnect);
 API_HANDLER(api_networks_prune);
 API_HANDLER(api_links_get);
+API_HANDLER(api_starts_get);
 API_HANDLER(api_cluster_network_get);
 API_HANDLER(api_cluster_network_put);
 API_HANDLER(api_cluster_network_remove);

@@ -25,6 +25,7 @@ container_api_sources = files(
   'ports.c',
   'routes.c',
   'sizes.c',
+  'starts.c',
   'stats.c',
   'system.c',
   'top.c',

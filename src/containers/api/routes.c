@@ -103,6 +103,7 @@ static const Route routes[] = {
         {"GET", "/faering/network", api_cluster_network_get, NULL},
         {"PUT", "/faering/network", api_cluster_network_put, NULL},
         {"DELETE", "/faering/network", api_cluster_network_remove, NULL},
+        {"GET", "/faering/starts", api_starts_get, NULL},
         {"GET", "/volumes", api_volumes, NULL},
         {"POST", "/volumes/create", api_volume_create, NULL},
         {"POST", "/volumes/prune", api_volumes_prune, NULL},

@@ -283,6 +283,7 @@ static int enter(Container *container, Error *error) {
         if (r < 0) {
                 map_remove(&engine->by_id, slice_from(container->id));
                 (void)file_remove_tree(container->directory, NULL);
+                start_trial_note_failure(engine);
         }
         return r;
 }
@@ -368,6 +369,8 @@ static void on_failed_removed(EngineCall *call, int r, const Error *error) {
 static void finish_create(Container *container, int r, const Error *error) {
         FailedCreate *failed = r < 0 ? malloc(sizeof(*failed)) : NULL;
 
+        if (r < 0)
+                start_trial_note_failure(container->engine);
         if (!failed) {
                 container_tell_calls(&container->create_calls, r, error);
                 return;

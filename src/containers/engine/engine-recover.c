@@ -159,7 +159,9 @@ int engine_recover(Engine *engine, Error *error) {
         if (!directory)
                 return r < 0 ? r : error_set_errno(error, -errno, "cannot read %s", path);
         while (r >= 0 && (entry = readdir(directory)))
-                if (strlen(entry->d_name) == CONTAINER_ID_LENGTH)
+                if (str_starts_with(entry->d_name, START_TRIAL_PREFIX) && strlen(entry->d_name) == CONTAINER_ID_LENGTH)
+                        start_trial_clear(engine, entry->d_name);
+                else if (strlen(entry->d_name) == CONTAINER_ID_LENGTH)
                         r = read_one(engine, path, entry->d_name, error);
         (void)closedir(directory);
         list = calloc(engine->by_id.length + 1, sizeof(*list));

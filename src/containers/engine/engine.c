@@ -128,6 +128,7 @@ static void close_now(Engine *engine) {
 
         engine->stopping = true;
         engine->mender = mender_free(engine->mender);
+        start_trial_close(engine);
         execs_close(engine);
         attach_close_all(&engine->sessions);
         map_foreach (&engine->by_id, entry)

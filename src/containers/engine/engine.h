@@ -7,6 +7,7 @@
 #include "containers/engine/cgroup-gate.h"
 #include "containers/engine/container.h"
 #include "containers/engine/exec.h"
+#include "containers/engine/start-trial.h"
 #include "containers/image/image-pull.h"
 #include "containers/image/image-store.h"
 #include "containers/network/cluster.h"
@@ -61,6 +62,7 @@ struct Engine {
         char *checks_folder; /* of health checks; in memory, so that they also run while the disk is full */
         CgroupRoot cgroups;
         CgroupGate cgroup_gate;
+        StartTrial trial;
         Cgroup shim_group;
         int shim_fds[CGROUP_PARTS];
         size_t n_shim_fds;

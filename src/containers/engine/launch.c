@@ -24,13 +24,13 @@ enum { HOST_BINDS = 3, RESOLV_MAX = 65536, HOSTS_MAX = 64 << 20 /* lists of bloc
 int container_find_layers(const Container *container, char **ret, Error *error) {
         const Engine *engine = container->engine;
         _cleanup_free_ char *base = str_printf("%s/base", engine->settings->state_dir), *layers = NULL;
-        Image *image;
-        int r = image_store_find(engine->images, container->image_id, &image, error);
+        Image *image = NULL; /* the container of start-trial.c has none */
+        int r = container->image_id ? image_store_find(engine->images, container->image_id, &image, error) : 0;
 
         if (r < 0)
                 return error_prefix(error, r, "the image of container %.12s is gone", container->id);
-        layers = image_lower_directories(engine->images, image);
-        if (layers && image->is_draft) { /* BuildKit's commands see no /.dockerenv */
+        layers = image ? image_lower_directories(engine->images, image) : strdup("");
+        if (layers && image && image->is_draft) { /* BuildKit's commands see no /.dockerenv */
                 *ret = take_ptr(layers);
                 return 0;
         }

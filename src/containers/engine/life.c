@@ -142,6 +142,7 @@ static void on_started(void *owner, pid_t pid) {
         health_start(container);
         if (recovered)
                 return;
+        start_trial_note_success(container->engine);
         container->exit_code = 0;
         container->oom_killed = false;
         container->started = clock_wall();
@@ -335,6 +336,7 @@ void container_start_failed(Container *container, int r, const Error *error) {
         container->error = strdup(text.text);
         container->restart_asked = false;
         (void)container_save(container, NULL);
+        start_trial_note_failure(container->engine);
         container_tell_waits(container, false);
         container_tell_calls(&container->start_calls, r, &text);
         container_tell_calls(&container->stop_calls, 0, NULL);

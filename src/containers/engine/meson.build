@@ -37,6 +37,7 @@ container_engine_sources = files(
   'runtime-command.c',
   'runtime-reason.c',
   'second-writer.c',
+  'start-trial.c',
   'stop-jobs.c',
   'usage.c',
   'volume-bind.c',
