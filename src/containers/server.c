@@ -43,7 +43,7 @@ static int take_lock(ContainersServer *server, Error *error) {
 
         if (r < 0)
                 return r;
-        server->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        server->lock = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0600); /* the disk may have gone read-only */
         if (server->lock < 0)
                 return error_set_errno(error, -errno, "cannot open %s", path);
         if (flock(server->lock, LOCK_EX | LOCK_NB) < 0)

@@ -1,4 +1,4 @@
-/* The loop of waiter.h. It asks the engine nothing itself: a short-lived client does that for each signal. */
+/* The loop of waiter.h. It never waits for the engine itself: a short-lived child asks that for each signal. */
 #include "app/runner/waiter.h"
 
 #include <errno.h>
@@ -9,10 +9,13 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "app/runner/unit-output.h"
+#include "base/unit-clients.h"
 
 #define VARIABLE "FAERING_WAITER"
 #define LAST_WORDS USEC_PER_SEC /* how long the stream may go on after a stop; that of a hung engine never ends */
@@ -71,6 +74,30 @@ static pid_t spawn_client(const Waiter *waiter, int number) {
         _exit(EXIT_FAILURE);
 }
 
+/*
+ * No program can be executed from a disk that has failed, so neither the client nor the unit's ExecStopPost= would stop
+ * the container. This child needs no file: it asks the engine at the other end of the stream, and ends with the answer.
+ */
+static pid_t spawn_plain_stop(const Waiter *waiter) {
+        struct sockaddr_un engine;
+        socklen_t length = sizeof(engine);
+        const pid_t child = fork();
+        char byte;
+        int fd;
+
+        if (child != 0)
+                return child;
+        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0 || getpeername(waiter->stream, (struct sockaddr *)&engine, &length) < 0 ||
+            connect(fd, (struct sockaddr *)&engine, length) < 0)
+                _exit(EXIT_FAILURE);
+        (void)dprintf(fd,
+                      "POST /containers/%s/stop?" UNIT_CLIENT_OWN_STOP "=1 HTTP/1.1\r\n"
+                      "Host: engine\r\nContent-Length: 0\r\n\r\n",
+                      waiter->id);
+        _exit(read(fd, &byte, 1) == 1 ? EXIT_SUCCESS : EXIT_FAILURE);
+}
+
 /* ---- the loop ---- */
 
 typedef struct Loop {
@@ -81,6 +108,7 @@ typedef struct Loop {
         uint32_t left; /* of the frame */
         bool is_open;  /* the stream is */
         bool is_ending;
+        bool client_has_failed;
         pid_t stopper; /* the client that stops the container; 0: none runs */
         Usec deadline; /* of the stream */
 } Loop;
@@ -119,6 +147,21 @@ static void read_stream(Loop *loop) {
                 unit_output_write(&loop->output, false, (Slice){bytes, (size_t)n});
 }
 
+static void reap_children(Loop *loop) {
+        int status;
+
+        for (pid_t child; (child = waitpid(-1, &status, WNOHANG)) > 0;) {
+                if (child != loop->stopper)
+                        continue;
+                loop->stopper = 0;
+                if (status == 0 || loop->client_has_failed)
+                        continue;
+                loop->client_has_failed = true;
+                loop->stopper = spawn_plain_stop(loop->waiter);
+                loop->stopper = max_of(loop->stopper, 0);
+        }
+}
+
 static void take_signal(Loop *loop, int number) {
         const bool rests = loop->waiter->job == WAITER_RESTS;
 
@@ -128,9 +171,7 @@ static void take_signal(Loop *loop, int number) {
                 loop->stopper = rests ? 0 : spawn_client(loop->waiter, number);
                 loop->stopper = max_of(loop->stopper, 0); /* without a child, the unit's ExecStopPost= does it */
         } else if (number == SIGCHLD) {
-                for (pid_t child; (child = waitpid(-1, NULL, WNOHANG)) > 0;)
-                        if (child == loop->stopper)
-                                loop->stopper = 0;
+                reap_children(loop);
         } else if (number != SIGTERM && !rests) {
                 (void)spawn_client(loop->waiter, number);
         }

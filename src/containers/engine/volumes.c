@@ -26,8 +26,10 @@ static int link_volumes(const Engine *engine, const char *path, Error *error) {
 int engine_close_volumes(const Engine *engine, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/volumes", engine->settings->state_dir);
         int r = path ? file_make_folder(path, 0700, error) : -ENOMEM;
+        struct stat info;
 
-        if (r >= 0 && chmod(path, 0700) < 0)
+        /* On a disk that has gone read-only, the containers that run still need their engine. */
+        if (r >= 0 && (stat(path, &info) < 0 || (info.st_mode & ALLPERMS) != 0700) && chmod(path, 0700) < 0)
                 r = error_set_errno(error, -errno, "cannot close %s to other users", path);
         if (r >= 0)
                 volume_sweep(engine->settings->state_dir);

@@ -20,6 +20,8 @@ int content_open(Content *content, const char *directory, Error *error) {
         if (!content->directory || !sums || !temporary)
                 return error_set_errno(error, -ENOMEM, "cannot open %s", directory);
         r = file_remove_tree(temporary, error);
+        if (r == -EROFS) /* the containers that run still need their engine */
+                return 0;
         if (r >= 0)
                 r = file_make_folder(sums, 0700, error);
         if (r >= 0)

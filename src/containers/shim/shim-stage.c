@@ -74,7 +74,8 @@ static int call_runtime(Shim *shim, const int fds[3], const char *const *words) 
                 "--log-format",   "json"};
         RuntimeCall call = {
                 .hide = options->hide, .argv = (char *const *)(uintptr_t)argv, .fds = {fds[0], fds[1], fds[2]}};
-        size_t n = 7;
+        /* A runtime does nothing if it cannot open its log. Clearing up must also work on a disk that takes no file. */
+        size_t n = shim->stage == SHIM_STAGE_CLEARING ? 3 : 7;
 
         while (*words && n + 1 < ARRAY_SIZE(argv))
                 argv[n++] = *words++;
