@@ -56,14 +56,13 @@ void index_load(const char *shelf, const char *id, Index *ret) {
         index_sort(ret);
 }
 
-void index_save(const char *shelf, const char *id, const Index *index) {
+bool index_save(const char *shelf, const char *id, const Index *index) {
         _cleanup_free_ char *path = path_of(shelf, id);
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
 
         for (size_t i = 0; i < index->length; i++)
                 (void)buffer_append(&bytes, &(uint64_t){htole64(index->items[i])}, sizeof(uint64_t));
-        if (path)
-                (void)file_replace(path, 0600, buffer_text(&bytes), false, NULL);
+        return path && file_replace(path, 0600, buffer_text(&bytes), false, NULL) >= 0;
 }
 
 void index_remove(const char *shelf, const char *id) {

@@ -17,7 +17,7 @@ void index_sort(Index *index);
 /* For a sorted one. */
 bool index_has(const Index *index, uint64_t item);
 
-/* These cannot fail: without an index, all files are compared. An empty `id` has none. */
+/* Their failures do no harm: without an index, or with an older one, more files are compared. An empty `id` has none. */
 void index_load(const char *shelf, const char *id, Index *ret);
-void index_save(const char *shelf, const char *id, const Index *index);
+bool index_save(const char *shelf, const char *id, const Index *index);
 void index_remove(const char *shelf, const char *id);

@@ -17,6 +17,7 @@ typedef struct Job {
         json_t *json;
         const char *shelf; /* the directory of stored copies */
         LocalVolumes volumes;
+        bool is_unreadable; /* it has failed because the files that it was to send cannot be read */
 } Job;
 
 /* Reads it from JOB_FD. */

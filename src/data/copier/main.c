@@ -92,7 +92,8 @@ int main(int argc, char **argv) {
         if (is_shell || !job.json)
                 (void)fprintf(stderr, "%s\n", error.text);
         else
-                job_tell(json_pack("{so,sb}", "problem", job_string(*error.text ? error.text : strerror(-r)),
-                                   "temporary", r == JOB_TEMPORARY));
+                job_tell(json_pack("{so,sb,so*}", "problem", job_string(*error.text ? error.text : strerror(-r)),
+                                   "temporary", r == JOB_TEMPORARY, "unreadable",
+                                   job.is_unreadable ? json_true() : NULL));
         return EXIT_FAILURE;
 }

@@ -17,7 +17,7 @@ copier_dependencies = [copier_archive_dep, copier_pause_dep, fleet_agent_local_d
 libcopier = static_library('copier',
   files('archive-job.c',
         'busy.c', 'child.c', 'clear.c', 'clones.c', 'images.c', 'index.c', 'intake-volumes.c', 'intake.c', 'job.c', 'link.c', 'put-back.c', 'ready.c', 'rsync.c', 'scan.c',
-        'send-holder.c', 'send-source.c', 'send.c', 'shelf.c', 'snapshot.c', 'view.c', 'writers.c'),
+        'send-holder.c', 'send-source.c', 'send.c', 'shelf.c', 'snapshot.c', 'unreadable.c', 'view.c', 'writers.c'),
   implicit_include_directories: false, # our link.h would hide the system's
   include_directories: source_root, dependencies: copier_dependencies)
 copier_dep = declare_dependency(link_with: libcopier, dependencies: copier_dependencies)

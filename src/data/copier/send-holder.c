@@ -46,7 +46,9 @@ static int open_session(Sender *sender, json_t *holder, json_t *sizes, Error *er
         r = sender_ask(sender, request, &sender->opened, error);
         if (r < 0)
                 return r;
-        index_load(sender->job->shelf, json_text(sender->opened, "base"), &sender->known);
+        index_load(sender->spare, json_text(sender->opened, "base"), &sender->known);
+        if (sender->known.length == 0)
+                index_load(sender->job->shelf, json_text(sender->opened, "base"), &sender->known);
         return 0;
 }
 

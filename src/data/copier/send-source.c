@@ -1,6 +1,7 @@
 /* What is sent: this machine's volumes, or one of its stored copies. */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <sys/file.h>
 
 #include "base/json.h"
@@ -8,11 +9,16 @@
 #include "data/copier/child.h"
 #include "data/copier/send.h"
 #include "data/copier/shelf.h"
+#include "data/copier/unreadable.h"
 #include "data/copier/view.h"
 #include "fleet/unit/volume-name.h"
+#include "os/file.h"
 #include "os/run-program.h"
 
 #define WHY_DRIVER "it has driver options, so its files do not lie on this machine's own disk"
+
+/* With another --state-dir, fleet's own run directory lies in that, and may share its fault. */
+#define LAST_RUN_DIR "/run/faering/fleet"
 
 enum { HOOK_SEC = 3600 };
 
@@ -115,15 +121,36 @@ static int show_root(Sender *sender, const Root *root, const char *shelf, Error 
         return view_add(path, place, false, error);
 }
 
+static int make_spare(Sender *sender, const char *run_dir, Error *error) {
+        free(sender->spare);
+        free(sender->view);
+        sender->spare = str_printf("%s/copies", run_dir);
+        sender->view = str_printf("%s/copies/.view", run_dir);
+        if (!sender->spare || !sender->view)
+                return job_out_of_memory(error);
+        return file_make_folder(sender->view, 0700, error);
+}
+
+/* Data must be able to leave a disk that is read-only or full, so a transfer does without the shelf. */
+static int prepare_places(Sender *sender, Error *error) {
+        _cleanup_free_ char *pauses = strdup(json_text(sender->job->json, "pauses"));
+        const int r = shelf_prepare(sender->job->shelf, sender_makes_copy(sender) ? error : NULL);
+
+        if (r < 0 && sender_makes_copy(sender))
+                return r;
+        if (pauses && make_spare(sender, dirname(pauses), NULL) >= 0)
+                return 0;
+        return make_spare(sender, LAST_RUN_DIR, error);
+}
+
 int sender_open_source(Sender *sender, Error *error) {
         _cleanup_free_ char *shelf = NULL, *copy = NULL;
-        int r = choose_volumes(sender, error) ?: shelf_prepare(sender->job->shelf, error) ?: sender_check_marks(sender, error);
+        int r = choose_volumes(sender, error) ?: prepare_places(sender, error) ?: sender_check_marks(sender, error);
 
         if (r < 0)
                 return r;
-        shelf = realpath(sender->job->shelf, NULL);
-        sender->view = shelf ? str_printf("%s/.view", shelf) : NULL;
-        copy = sender->view ? str_printf("%s/%s", shelf, stored_copy(sender)) : NULL;
+        shelf = realpath(sender->job->shelf, NULL) ?: strdup(sender->job->shelf);
+        copy = shelf ? str_printf("%s/%s", shelf, stored_copy(sender)) : NULL;
         if (!copy)
                 return job_out_of_memory(error);
         if (*stored_copy(sender))
@@ -136,6 +163,30 @@ int sender_open_source(Sender *sender, Error *error) {
         for (size_t i = 0; r == 0 && i < sender->roots.length; i++)
                 r = show_root(sender, &sender->roots.items[i], shelf, error);
         return r ?: sender_check_marks(sender, error);
+}
+
+/*
+ * rsync's status is the same for a file that it cannot read and for one that the holder cannot write, so only reading
+ * tells. That takes long for a large volume, and is left out when the holder or the connection has given the reason.
+ */
+int sender_blame_source(Sender *sender, int r, Error *error) {
+        if (!unreadable_may_explain(r))
+                return r;
+        job_tell(json_pack("{ss}", "doing", "checks whether the files can be read"));
+        for (size_t i = 0; i < sender->roots.length; i++) {
+                const Root *root = &sender->roots.items[i];
+                _cleanup_free_ char *path =
+                        *stored_copy(sender)
+                                ? str_printf("%s/%s/data/%s", sender->job->shelf, stored_copy(sender), root->key)
+                                : strdup(root->files);
+                const int found = path ? unreadable_find(path, root->name, error) : 0;
+
+                if (found < 0) {
+                        sender->job->is_unreadable = true;
+                        return found;
+                }
+        }
+        return r;
 }
 
 int sender_scan(const Sender *sender, ScanSpec spec, Scan *scan, Error *error) {

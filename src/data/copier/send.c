@@ -15,6 +15,7 @@
 #include "data/copier/intake.h"
 #include "data/copier/link.h"
 #include "data/copier/rsync.h"
+#include "data/copier/shelf.h"
 #include "data/copier/writers.h"
 #include "os/file.h"
 
@@ -30,6 +31,7 @@ static void sender_deinit(Sender *sender) {
         roots_deinit(&sender->roots);
         index_deinit(&sender->known);
         snapshot_deinit(&sender->snapshot);
+        free(sender->spare);
         free(sender->view);
         cleanup_close(&sender->lock);
 }
@@ -136,9 +138,16 @@ static int send_changed(Sender *sender, Scan *scan, RsyncPass pass, Error *error
         return r;
 }
 
+/* Without the index, the final job of a move from a full disk would compare every byte while the units are stopped. */
 static void remember_progress(const Sender *sender) {
-        if (!json_flag(sender->opened, "hasBasis")) /* the others are not resumed */
-                index_save(sender->job->shelf, json_text(sender->opened, "token"), &sender->known);
+        const char *token = json_text(sender->opened, "token");
+
+        if (json_flag(sender->opened, "hasBasis")) /* only the others are resumed */
+                return;
+        if (index_save(sender->job->shelf, token, &sender->known) || sender_makes_copy(sender))
+                return;
+        if (shelf_prepare(sender->spare, NULL) >= 0)
+                (void)index_save(sender->spare, token, &sender->known);
 }
 
 /* While units run, files come and go. What cannot be sent now is left to the last pass. */
@@ -428,7 +437,7 @@ static int finish_copy(Sender *sender, const char *warning, Error *error) {
         if (r < 0)
                 return r;
         if (!str_equals(json_text(job, "reason"), copy_reason_names[COPY_EXPORT])) { /* that is never a basis */
-                index_save(sender->job->shelf, json_text(answer, "copy"), &sender->known);
+                (void)index_save(sender->job->shelf, json_text(answer, "copy"), &sender->known);
                 index_remove(sender->job->shelf, json_text(sender->opened, "base"));
         }
         index_remove(sender->job->shelf, json_text(sender->opened, "token"));
@@ -452,9 +461,11 @@ static int finish_volumes(Sender *sender, Error *error) {
                 return r;
         tell_doing(sender, "waits until all is written", 0);
         r = sender_ask(sender, sender_request(sender, "commit"), NULL, error);
-        if (r == 0)
-                index_remove(sender->job->shelf, json_text(sender->opened, "token"));
-        return r;
+        if (r != 0)
+                return r;
+        index_remove(sender->job->shelf, json_text(sender->opened, "token"));
+        index_remove(sender->spare, json_text(sender->opened, "token"));
+        return 0;
 }
 
 /* 1: the job is to fill this machine's volumes from its own copy, and the ready trees have done that. */
@@ -471,31 +482,38 @@ static int take_ready(const Sender *sender, Error *error) {
         return intake_take_ready(job, request, error);
 }
 
-int send_run(Job *job, Error *error) {
-        _cleanup_(sender_deinit) Sender sender = {.job = job, .lock = -1};
+static int send_all(Sender *sender, Error *error) {
+        Job *job = sender->job;
         _cleanup_buffer_ Buffer warning = BUFFER_INIT;
         uint64_t left = 0;
-        int r = take_ready(&sender, error);
+        int r = take_ready(sender, error);
 
         if (r != 0)
                 return min_of(r, 0);
         sender_run_hooks(job, &warning);
         job_tell(json_pack("{ss}", "doing", "looks at the files"));
-        r = sender_open_source(&sender, error) ?: sender_choose_holder(&sender, error);
-        if (r < 0 || json_flag(sender.opened, "complete"))
+        r = sender_open_source(sender, error) ?: sender_choose_holder(sender, error);
+        if (r < 0 || json_flag(sender->opened, "complete"))
                 return r;
-        job_tell(json_pack("{ss}", "holder", json_text(sender.holder, "id")));
+        job_tell(json_pack("{ss}", "holder", json_text(sender->holder, "id")));
         if (json_flag(job->json, "final"))
-                return finish_volumes(&sender, error);
+                return finish_volumes(sender, error);
         /* A move that could not finish must not get as far as stopping the units. */
-        r = sender_makes_copy(&sender) ? 0 : writers_check_engines(error);
+        r = sender_makes_copy(sender) ? 0 : writers_check_engines(error);
         if (r < 0)
                 return r;
-        r = send_first_pass(&sender, error);
+        r = send_first_pass(sender, error);
         if (r < 0)
                 return r;
-        if (sender_makes_copy(&sender))
-                return rehearse(&sender, error) ?: finish_copy(&sender, buffer_string(&warning) ?: "", error);
+        if (sender_makes_copy(sender))
+                return rehearse(sender, error) ?: finish_copy(sender, buffer_string(&warning) ?: "", error);
         /* The sync may be long, and it comes before the units stop. */
-        return sender_ask(&sender, sender_request(&sender, "sync"), NULL, error) ?: catch_up(&sender, &left, error);
+        return sender_ask(sender, sender_request(sender, "sync"), NULL, error) ?: catch_up(sender, &left, error);
+}
+
+int send_run(Job *job, Error *error) {
+        _cleanup_(sender_deinit) Sender sender = {.job = job, .lock = -1};
+        const int r = send_all(&sender, error);
+
+        return r < 0 ? sender_blame_source(&sender, r, error) : r;
 }

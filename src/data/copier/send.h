@@ -11,6 +11,7 @@ typedef struct Sender {
         json_t *left_out; /* name → why */
         json_t *files;    /* the roots that are single files */
         Roots roots;
+        char *spare;       /* in memory; it stands in for a shelf that cannot be written */
         char *view;        /* the directory that shows them */
         int lock;          /* of the stored copy that is sent, or -1 */
         json_t *holder;    /* borrowed from the job */
@@ -27,6 +28,9 @@ static inline bool sender_makes_copy(const Sender *sender) {
 
 /* send-source.c: checks the volumes or the stored copy, and mounts them in `view`. */
 int sender_open_source(Sender *sender, Error *error);
+
+/* Explains the job's failure `r`, if the reason is that the source cannot be read. Returns the job's result. */
+int sender_blame_source(Sender *sender, int r, Error *error);
 
 /* Fails unless each volume still has the mark of its generation. */
 int sender_check_marks(Sender *sender, Error *error);

@@ -19,7 +19,9 @@
  *   standby deletes the ready trees of all volumes but the "kept", and makes a prune spare the "images".
  *
  * It tells of its progress ("doing", "bytes", "total"), of a pause ("paused"), and at last of its result: "copy" and
- * "holder", or "problem", which may be "temporary".
+ * "holder", or "problem", which may be "temporary". The problem of a "send" has "unreadable" instead if the job has
+ * failed at its source, and its own reading of the files has then met a damaged disk. With "copy", these are the files
+ * of that copy. A transfer writes nothing to the sender's disks that it cannot do without.
  */
 #include "base/error.h"
 #include "fleet/copy/manifest.h"
