@@ -336,7 +336,8 @@ void container_start_failed(Container *container, int r, const Error *error) {
         container->error = strdup(text.text);
         container->restart_asked = false;
         (void)container_save(container, NULL);
-        start_trial_note_failure(container->engine);
+        if (!container->removing) /* otherwise the start was called off */
+                start_trial_note_failure(container->engine);
         container_tell_waits(container, false);
         container_tell_calls(&container->start_calls, r, &text);
         container_tell_calls(&container->stop_calls, 0, NULL);

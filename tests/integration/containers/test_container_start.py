@@ -72,7 +72,7 @@ def test_a_container_whose_record_cannot_be_written_is_gone_with_the_answer(tmp_
             status, text = engine.request("POST", "/containers/create?name=lost", body)
             assert status >= 500 and b"no space left" in text.lower()
         assert engine.json("GET", "/containers/json?all=1") == engine.json("GET", "/volumes")["Volumes"] == []
-        assert engine.run("ls", str(folder)).stdout == "filler\n"
+        assert [name for name in engine.run("ls", str(folder)).stdout.split() if not name.startswith("trial")] == ["filler"]  # the engine's own container
 
 
 def test_a_stop_that_crosses_the_start_ends_the_container(tmp_path: Path):
