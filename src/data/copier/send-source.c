@@ -175,10 +175,9 @@ int sender_blame_source(Sender *sender, int r, Error *error) {
         job_tell(json_pack("{ss}", "doing", "checks whether the files can be read"));
         for (size_t i = 0; i < sender->roots.length; i++) {
                 const Root *root = &sender->roots.items[i];
-                _cleanup_free_ char *path =
-                        *stored_copy(sender)
-                                ? str_printf("%s/%s/data/%s", sender->job->shelf, stored_copy(sender), root->key)
-                                : strdup(root->files);
+                _cleanup_free_ char *path = *stored_copy(sender) ? str_printf("%s/%s/data/%s", sender->job->shelf,
+                                                                              stored_copy(sender), root->key)
+                                                                 : strdup(root->files);
                 const int found = path ? unreadable_find(path, root->name, error) : 0;
 
                 if (found < 0) {
