@@ -93,8 +93,13 @@ def test_a_container_that_ended_on_a_full_disk_starts_again_when_there_is_room(e
 def test_a_new_engine_finds_the_containers(engine: Engine, disk: Faults, fault: str):
     id = start_chatty(engine)
     FAULTS[fault](disk)
+    pid = engine.inspect(id)["State"]["Pid"]
     engine.kill()
-    engine.start()
+    try:
+        engine.start()
+    except AssertionError:
+        os.kill(pid, signal.SIGKILL)  # no engine will end it, and it holds the disk
+        raise
     assert running(engine) == {id}
     engine.json("POST", f"/containers/{id}/stop", status=204)
     assert engine.inspect(id)["State"]["ExitCode"] == 7

@@ -16,11 +16,11 @@ from waiting import wait_until
 pytestmark = needs_loop_devices
 NUMBERS = itertools.count()
 WRITER = "while :; do n=$(date +%s%N); echo $n >>$1/rows && sync $1/rows && echo $n >>$2; sleep 0.05; done"
-# Keeps what each job has told.
+# Keeps what each job has told, by its volume: the move of an earlier test may still be tried again.
 COPIER = """#!/bin/bash
 grep -q '"do":"send"' /proc/$$/fd/3 && [ $# = 0 ] || exec real-copy "$@"
 set -o pipefail
-real-copy | tee -a /run/news
+real-copy | tee -a /run/news-$(grep -o 'disk[0-9]\\+' /proc/$$/fd/3 | sed -n 1p)
 """
 
 
@@ -43,7 +43,7 @@ class Volume:
         site.sh("m2", f"{LOOPS}; mkdir {self.top}; mkfs.ext4 -q -m 0 -b 4096 {self.top}.img 256M; mount -o loop,errors=remount-ro {self.top}.img {self.top}")
         self.disk = Faults(site.path("m2", self.top))
         self.files = site.seed("m2", self.path)
-        site.sh("m2", ": >/run/news")
+        site.sh("m2", f": >/run/news-{self.name}")
 
     @contextlib.contextmanager
     def holding(self, folder: str | Path) -> Iterator[None]:
@@ -68,7 +68,7 @@ class Volume:
         self.site.sh("m2", f"truncate -s {(last - 100) * 4096} {self.top}.img; losetup --set-capacity /dev/{self.disk.device}")
 
     def problems(self) -> list[dict]:
-        lines = self.site.path("m2", "/run/news").read_text().split("\n")[:-1]
+        lines = self.site.path("m2", f"/run/news-{self.name}").read_text().split("\n")[:-1]
         return [news for news in map(json.loads, lines) if "problem" in news]
 
     def fail(self, words: str) -> dict:
