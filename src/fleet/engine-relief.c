@@ -140,40 +140,32 @@ static int move_unit(Engine *engine, Picture *picture, PictureUnit *unit, const 
 
 /* ---- units with data ---- */
 
-static void note_failed_moves(const Engine *engine) {
-        map_foreach (registry_transfers(engine->registry), entry) {
-                RegistryTransfer *known = entry->value;
+/* IDs begin with their time, so a new leader finds the same as the last. */
+static bool was_ordered_within(const Engine *engine, const Transfer *transfer, Usec time) {
+        char oldest[COPY_ID_SIZE];
 
-                if (known->record.is_for_illness && transfer_has_failed(&known->record) && known->failed_since == 0)
-                        known->failed_since = engine->now;
-        }
+        copy_id_make(recorder_time(engine->registry) - (WallUsec)time, 0, oldest);
+        return strcmp(transfer->id, oldest) >= 0;
 }
 
-/* The pause doubles with each recent failure. IDs begin with their time, so a new leader counts the same ones. */
-static Usec find_pause(const Engine *engine, const char *volume) {
-        char oldest[COPY_ID_SIZE];
-        Usec pause = 0;
+/* The time from one attempt to the next doubles with each recent failure. */
+static bool may_try_move(Engine *engine, const Fate *fate) {
+        const char *volume = fate->group.volumes.items[0];
+        const RegistryTransfer *last = fate_find_move(engine->registry, volume);
+        Usec pause = RETRY_FIRST / 2;
 
-        copy_id_make(recorder_time(engine->registry) - (WallUsec)FAILURES_COUNT_FOR, 0, oldest);
+        if (!last || !transfer_has_failed(&last->record))
+                return true;
         map_foreach (registry_transfers(engine->registry), entry) {
                 const Transfer *other = &((const RegistryTransfer *)entry->value)->record;
 
                 if (other->is_for_illness && transfer_has_failed(other) && json_object_get(other->volumes, volume) &&
-                    strcmp(other->id, oldest) >= 0)
-                        pause = pause == 0 ? RETRY_FIRST : min_of(2 * pause, RETRY_MAX);
+                    was_ordered_within(engine, other, FAILURES_COUNT_FOR))
+                        pause = min_of(2 * pause, RETRY_MAX);
         }
-        return pause;
-}
-
-static bool may_try_move(Engine *engine, const Fate *fate) {
-        const RegistryTransfer *last = fate_find_move(engine->registry, fate->group.volumes.items[0]);
-        const Usec pause = find_pause(engine, fate->group.volumes.items[0]);
-
-        if (!last || !transfer_has_failed(&last->record))
+        if (!was_ordered_within(engine, &last->record, pause))
                 return true;
-        if (engine->now >= last->failed_since + pause)
-                return true;
-        engine_look_again_at(engine, last->failed_since + pause);
+        engine_look_again_at(engine, engine->now + RETRY_FIRST / 2);
         return false;
 }
 
@@ -252,7 +244,6 @@ int engine_relieve(Engine *engine, Picture *picture) {
         _cleanup_string_list_ StringList ordered = {0};
 
         engine->has_ill_machine = registry_has_ill_machine(engine->registry);
-        note_failed_moves(engine);
         if (tend_records(engine, picture) < 0)
                 return -ENOMEM;
         for (size_t i = 0; engine->has_ill_machine && i < picture->units.length; i++) {
