@@ -26,7 +26,7 @@ class Disk:
         self.mount()
 
     def mount(self) -> None:
-        run(*self.inside("mount", "-o", "loop,discard", str(self.image), str(self.folder)))
+        run(*self.inside("mount", "-o", "loop,discard,errors=remount-ro", str(self.image), str(self.folder)))
 
     def unmount(self) -> None:
         run(*self.inside("umount", "--lazy", str(self.folder)))

@@ -63,6 +63,8 @@ class Soak:
         time.sleep(float(options.pop("after", 0)))  # so that it meets the other actions at some point of their work
         if action.kind in FAULTS:
             self.faults.hold(action.kind, places[options.get("on", "home")], float(options.get("hold", 10)), options.get("what", ""))
+        elif action.kind == "ill":
+            self.faults.fall_ill(places[options.get("on", "home")], options["what"])
         elif action.kind == "wait":
             time.sleep(float(options.get("hold", 10)))
         else:

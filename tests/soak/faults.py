@@ -8,11 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 from clients import Clients, Flush
 from clusters import DAEMONS, Cluster, NotYet
+from illnesses import CLEARED_SECONDS, ILLNESSES, back_after
 from journal import Journal, Promise
 from watchers import Daemons
 
 # After this time `faering status` must show a fault. Fleet notices a lost machine after 8 s.
 NOTICE_SECONDS = 15
+BACK_SECONDS = 150  # only ends a wait that would never end
+BACK_GAP_SECONDS = 3  # records go through the address once a second
 SHOWN_EVERYWHERE = ("plug", "reboot", "pause", "cut", "deaf", "mute")
 # What another program may do to the links of the cluster network. Each is tried for all of them.
 MEDDLINGS = {
@@ -53,6 +56,31 @@ class Faults:
             yield has_hit
         self.clients.avoided[name] -= 1
         self.journal.note(f"healed: {label} on {name}")
+
+    def fall_ill(self, name: str, what: str) -> None:
+        """The illness lasts until `book` takes records through the address again, and for a minute more. Nobody gives a command."""
+        def back() -> float:
+            served = [visit.ended for visit in list(self.clients.visits) if visit.machine == "shared" and not visit.failure]
+            return back_after(served, begun, time.time(), BACK_GAP_SECONDS)
+
+        assert self.cluster.is_guarded, "only a soak with --guarded has data that leaves an ill machine"
+        self.clients.avoided[name] += 1
+        self.journal.note(f"fault: {what} on {name}")
+        if what.endswith("-disk"):  # they end the store, and most of them need a boot
+            self.daemons.release(name, *DAEMONS)
+        with ILLNESSES[what](self.cluster, name):
+            begun = time.time()
+            self.journal.begin_fault(what)
+            while time.time() < begun + min(back() + CLEARED_SECONDS, BACK_SECONDS + CLEARED_SECONDS):
+                time.sleep(1)  # the length of the fault
+            self.journal.note(f"book was back {back():.0f} s after {what} on {name}")
+            if back() > BACK_SECONDS:
+                self.journal.violate(Promise.CONVERGES, f"book takes no records {BACK_SECONDS} s after {what} on {name}")
+            if f"ill {name}" not in self.clients.ask_status(self.clients.well_machines()[0]).problems:
+                self.journal.violate(Promise.RED, f"status does not call {name} ill during {what}")
+            self.journal.end_fault(what)
+        self.clients.avoided[name] -= 1
+        self.journal.note(f"healed: {what} on {name}")
 
     def expect_red(self, kind: str, name: str, what: str) -> None:
         """Only a machine's own status shows its container engine."""

@@ -3,12 +3,13 @@ import random
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
+from illnesses import ILLNESSES
 from projects import APPLICATIONS, BREAKAGES
 
 CHANGES = ("deploy", "broken", "interrupt", "rollback", "scale", "restart", "remove")
 TRANSFERS = ("copy", "move", "cancel", "rewind", "recover", "drain")
 FAULTS = ("plug", "blackout", "reboot", "pause", "kill", "stop", "stall", "cut", "deaf", "mute", "link", "lossy", "meddle", "fill")
-OTHERS = ("check", "wait")
+OTHERS = ("check", "wait", "ill")
 # A kind that is named more often is drawn more often.
 LIKELY = {"deploy": 3, "move": 2, "plug": 3, "kill": 3, "stop": 2, "stall": 2}
 DAEMONS = ("containers", "containers", "fleet", "store")
@@ -115,6 +116,8 @@ class Dice:
     def guarded_steps(self, faults: int) -> Iterator[Step]:
         """Only a cluster that is well recovers, so a check comes before each loss. Every third is followed by an ordinary step."""
         while True:
+            if "ill" not in self.without and self.random.randrange(3) == 0:
+                yield from ((Action("ill", {"what": self.random.choice(list(ILLNESSES)), "on": "home"}),), CHECK)
             yield self.loss_of_home(faults)
             if self.random.randrange(3) == 0:
                 yield from filter(None, [self.step(faults)])

@@ -17,7 +17,7 @@ PACKAGING = "debian data/systemd data/sysusers.d data/after-install.sh meson.bui
 HOST_IMAGE = "image tools/hostimage tools/build-image"
 # The candidate steps among the files of tests/full and tests/image, and what each owns besides its test. All other files are exact steps.
 CANDIDATES = {
-    "full-any-plug": "data/examples/postgres src/fleet/keys src/fleet/recovery "
+    "full-any-plug": "data/examples/postgres src/fleet/illness src/fleet/keys src/fleet/recovery src/fleet/relief tests/soak/illnesses.py "
                      "tests/bench/any-plug tests/bench/any_plug_faults.py tests/bench/any_plug_shop.py",
     "full-arm64": f"{PACKAGING} tools/arm64.py",
     "full-build-debs": PACKAGING,
