@@ -37,6 +37,13 @@ groups:
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.unit }} does not work; "faering status" says why.'}
 
+      - alert: FaeringMachineIll
+        expr: max without (instance) (faering_fleet_machine_ill) == 1
+        for: 1m
+        keep_firing_for: 5m
+        labels: {severity: warning}
+        annotations: {summary: '{{ $labels.machine }} is ill; "faering status" says why.'}
+
       - alert: FaeringDiskNearlyFull
         expr: max without (instance) (faering_fleet_machine_disk_full) == 1
         for: 1m
