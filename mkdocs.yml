@@ -44,6 +44,7 @@ nav:
           - xfs.md
       - Problems:
           - monitoring.md
+          - illness.md
           - troubleshooting.md
   - Reference:
       - commands/README.md
