@@ -280,10 +280,10 @@ static void record_change(Agent *agent, const Illness *verdict) {
         const Event event = {.type = "machine",
                              .subject = agent->machine,
                              .action = verdict->ill ? "ill" : "well",
-                             .reason = reason && *reason ? reason : "its own probes have found that",
+                             .reason = reason && *reason ? reason : "by its own probes",
                              .machine = agent->machine};
 
-        agent_note(agent, "this machine %s: %s", phrase, event.reason);
+        agent_note(agent, "this machine %s (%s)", phrase, event.reason);
         recorder_commit(agent->registry, recorder_draft(agent->registry, EVENT_CLASS_FAILURES, &event, "%s", phrase));
 }
 
