@@ -111,9 +111,21 @@ static int read_block(uint64_t block) {
         return pread(device, bytes, sizeof(bytes), 0) < 0 && errno == EIO ? EIO : 0;
 }
 
+/* A volume that has moved away takes its directory along, and its disk may still be ill. */
+static int open_nearest(char *path) {
+        for (;;) {
+                const int folder = open(*path ? path : "/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+                char *last = strrchr(path, '/');
+
+                if (folder >= 0 || errno != ENOENT || !last)
+                        return folder;
+                *last = '\0';
+        }
+}
+
 static void run_probe(ProbeJob *job) {
         DiskProbe *probe = container_of(job, DiskProbe, job);
-        _cleanup_close_ int folder = open(probe->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int folder = open_nearest(probe->path);
 
         probe->read_error = folder < 0 ? errno : read_folder(folder, probe);
         if (probe->read_error)

@@ -1,6 +1,6 @@
 /*
  * A survey finds the file system of each place, in a thread. Network shares are left out, because their faults are not
- * this machine's. A disk that is broken stays on the list without a place, or the machine would seem well as soon as its
+ * this machine's. A disk that is broken or full stays on the list without a place, or the machine would seem well as soon as its
  * volumes have left.
  */
 #include "fleet/disk/disk-watch.h"
@@ -14,6 +14,7 @@
 #include "base/siphash.h"
 #include "base/text.h"
 #include "fleet/disk/path-look.h"
+#include "fleet/illness/signs.h"
 
 #define LOOK_EVERY (2 * USEC_PER_SEC)
 #define WRITE_EVERY (10 * USEC_PER_SEC)
@@ -151,13 +152,13 @@ static void drop_disk(DiskWatch *watch, WatchedDisk *disk) {
         *disk = watch->disks[--watch->n_disks];
 }
 
-/* What the survey could not look at, or no longer asks about, keeps its earlier place if that disk is broken. */
+/* What the survey could not look at, or no longer asks about, keeps its earlier place if that disk is broken or full. */
 static void keep_earlier_places(DiskWatch *watch, DiskPlaces *fresh) {
         for (size_t i = 0; i < watch->places.length; i++) {
                 DiskPlace *earlier = &watch->places.items[i], *now = find_place(fresh, earlier->name);
                 const WatchedDisk *disk = earlier->folder ? find_disk(watch, earlier->device) : NULL;
 
-                if (!disk || (now ? !now->has_failed : !seems_broken(disk)))
+                if (!disk || (now ? !now->has_failed : !seems_broken(disk) && !signs_show_full(&disk->sample, true)))
                         continue;
                 if (!now && array_reserve(&fresh->items, &fresh->capacity, fresh->length + 1) < 0)
                         continue;

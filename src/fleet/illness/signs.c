@@ -19,7 +19,7 @@ static bool is_damage(int error) {
                error == EREMOTEIO || error == ESHUTDOWN;
 }
 
-static bool is_full(const DiskSample *sample, bool was_full) {
+bool signs_show_full(const DiskSample *sample, bool was_full) {
         const uint64_t bytes = was_full ? min_of(ROOM_BYTES, sample->size / ROOM_PARTS)
                                         : min_of(FULL_BYTES, sample->size / FULL_PARTS);
         const uint64_t files = min_of((uint64_t)(was_full ? ROOM_FILES : FULL_FILES), sample->files / ROOM_PARTS);
@@ -36,7 +36,7 @@ static DiskFault find_fault(const DiskSample *sample, DiskFault before) {
                 return DISK_FAULT_UNWRITABLE;
         if (sample->write_error == EROFS)
                 return DISK_FAULT_READ_ONLY;
-        return is_full(sample, before == DISK_FAULT_FULL) ? DISK_FAULT_FULL : DISK_FAULT_NONE;
+        return signs_show_full(sample, before == DISK_FAULT_FULL) ? DISK_FAULT_FULL : DISK_FAULT_NONE;
 }
 
 static DiskSigns follow_disk(const DiskSigns *before, const DiskSample *sample, Usec now) {

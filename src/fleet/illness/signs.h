@@ -48,6 +48,9 @@ typedef struct Signs {
         Usec last_had[ILLNESS_KINDS]; /* likewise, of each illness */
 } Signs;
 
+/* A disk that `was_full` needs more room. */
+bool signs_show_full(const DiskSample *sample, bool was_full);
+
 void signs_note_disks(Signs *signs, const DiskSamples *samples, Usec now);
 void signs_note_engine(Signs *signs, EngineAnswer answer, const Error *problem, Usec now);
 
