@@ -60,7 +60,7 @@ char *recovery_describe(const Registry *registry, const Transfer *transfer) {
         }
         (void)buffer_printf(&text, "%s%s %s. What was written from %s to %s UTC is missing. ",
                             transfer->is_for_illness ? "the disk of " : "", former,
-                            transfer->is_for_illness ? "has failed" : "was lost",
+                            transfer->is_for_illness ? "could not be read" : "was lost",
                             format_moment(transfer->lost_from).text, format_moment(transfer->lost_until + 999).text);
         if (registry && (!machine || !machine->listed)) {
                 (void)buffer_printf(&text, "The cluster no longer has the old data, because %s was removed", former);
