@@ -191,6 +191,10 @@ static bool is_storeless(Probes *probes, bool has_ill_store) {
         return has_ill_store && body->ailment == AILMENT_SYSTEM_READ_ONLY;
 }
 
+/* No write of the simulation waits. */
+static void spare_shelf(_unused_ Probes *probes, _unused_ bool hangs) {
+}
+
 /* ---- beginning and end ---- */
 
 void bodies_daemon_starts(Machine *machine) {
@@ -204,7 +208,8 @@ void bodies_daemon_starts(Machine *machine) {
 }
 
 void bodies_begin(World *world, bool only_reports) {
-        static const Probes probes = {probe_disks, find_disk, probe_engine, probe_tunnel, probe_stall, is_storeless};
+        static const Probes probes = {probe_disks, find_disk,    probe_engine, probe_tunnel,
+                                      probe_stall, is_storeless, spare_shelf};
 
         world->bodies = calloc(1, sizeof(*world->bodies));
         if (!world->bodies)

@@ -275,12 +275,13 @@ static void take_samples(Agent *agent) {
 
 static void record_change(Agent *agent, const Illness *verdict) {
         const char *phrase = verdict->ill ? illness_phrase(verdict->ill) : "is no longer ill";
+        const char *usual = verdict->ill ? "its own probes show that" : "its probes find nothing wrong";
         _cleanup_free_ char *reason =
                 str_printf("%s%s%s", verdict->path, *verdict->path && *verdict->detail ? ": " : "", verdict->detail);
         const Event event = {.type = "machine",
                              .subject = agent->machine,
                              .action = verdict->ill ? "ill" : "well",
-                             .reason = reason && *reason ? reason : "by its own probes",
+                             .reason = reason && *reason ? reason : usual,
                              .machine = agent->machine};
 
         agent_note(agent, "this machine %s (%s)", phrase, event.reason);
@@ -293,6 +294,7 @@ static void judge(Agent *agent) {
         const bool has_detour =
                 state->probes->is_storeless(state->probes, illness_threatens_store(&state->signs, agent->now));
 
+        state->probes->spare_shelf(state->probes, illness_blocks_shelf(&state->signs, agent->now));
         verdict.only_reports = state->only_reports;
         verdict.is_storeless = has_detour && verdict.disks & DISK_STORE;
         signs_note_verdict(&state->signs, verdict.ill, agent->now);

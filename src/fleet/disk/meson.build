@@ -4,6 +4,7 @@ fleet_disk_sources = files(
   'disk-room.c',
   'disk-watch.c',
   'path-look.c',
+  'state-disk.c',
   'volume-disk.c',
 )
 fleet_disk_dependencies = [fleet_unit_dep, fleet_volume_dep, fleet_illness_dep, os_dep]

@@ -24,6 +24,7 @@
 #include "base/volume-files.h"
 #include "fleet/disk/bounded-call.h"
 #include "fleet/disk/path-look.h"
+#include "fleet/disk/state-disk.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 
@@ -406,8 +407,11 @@ static int local_remember(VolumeDisk *disk, const char *name, uint64_t generatio
         const LocalVolumes *volumes = container_of(disk, LocalVolumes, base);
         _cleanup_free_ char *folder = str_printf("%s/volumes", volumes->state_dir), *path = memory_path(volumes, name);
         _cleanup_free_ char *text = str_printf("%" PRIu64 " %s\n", generation, name);
-        int r = folder && path && text ? file_make_folder(folder, 0700, error) : out_of_memory(error);
+        int r = folder && path && text ? state_disk_check(error) : out_of_memory(error);
 
+        if (r < 0)
+                return r;
+        r = file_make_folder(folder, 0700, error);
         if (r < 0)
                 return r;
         r = file_replace(path, 0600, slice_from(text), true, error);

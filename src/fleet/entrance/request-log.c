@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "containers/shim/log-file.h"
 #include "containers/shim/protocol.h"
+#include "fleet/disk/state-disk.h"
 #include "fleet/entrance/rules/faults.h"
 #include "fleet/entrance/rules/haproxy.h"
 #include "fleet/entrance/task.h"
@@ -77,11 +78,12 @@ static void end_period(RequestLog *request_log, Usec now) {
 
         (void)snprintf(line, sizeof(line), "%ju lines are missing here, because they were too many at once\n",
                        (uintmax_t)request_log->dropped);
-        if (request_log->dropped > 0)
+        if (request_log->dropped > 0 && state_disk_check(NULL) == 0) {
                 (void)log_file_write(&request_log->file, 1, slice_from(line), clock_wall());
+                request_log->dropped = 0;
+        }
         (void)json_object_clear(request_log->errors);
         (void)json_object_clear(request_log->requests);
-        request_log->dropped = 0;
         request_log->period_end = now + PERIOD;
 }
 
@@ -119,8 +121,8 @@ static void take_line(RequestLog *request_log, char *line, Usec now) {
         }
         if (!reason && !record.logs_access)
                 return;
-        if (!has_room(reason ? request_log->errors : request_log->requests, record.backend,
-                      reason ? ERRORS_MAX : REQUESTS_MAX)) {
+        if (state_disk_check(NULL) < 0 || !has_room(reason ? request_log->errors : request_log->requests,
+                                                    record.backend, reason ? ERRORS_MAX : REQUESTS_MAX)) {
                 drop(request_log, 1);
                 return;
         }

@@ -94,6 +94,13 @@ bool illness_threatens_store(const Signs *signs, Usec now) {
         return false;
 }
 
+bool illness_blocks_shelf(const Signs *signs, Usec now) {
+        for (const DiskSigns *disk = signs->disks; disk < signs->disks + signs->n_disks; disk++)
+                if (disk->sample.has_shelf && disk->still_since > 0 && now >= disk->still_since + HANG_SUSPECTED)
+                        return true;
+        return false;
+}
+
 static const char *describe_disk(const DiskSigns *disk, IllnessKind kind) {
         if (kind == ILLNESS_DISK_HANGS)
                 return "";

@@ -14,5 +14,8 @@ IllnessKind illness_of_disk(const DiskSigns *disk, Usec now);
 /* Whether the disk has an illness that also keeps its files from being read. */
 bool illness_hides_files(const DiskSigns *disk, Usec now);
 
+/* Whether the disk with fleet's state directory hangs, or shows first signs of that. */
+bool illness_blocks_shelf(const Signs *signs, Usec now);
+
 /* Whether the disk with the store's data is ill, or shows first signs of that. */
 bool illness_threatens_store(const Signs *signs, Usec now);

@@ -81,4 +81,7 @@ struct Probes {
 
         /* Whether fleet uses another machine's store, and only because this one's disk is ill. `has_ill_store` asks for that. */
         bool (*is_storeless)(Probes *probes, bool has_ill_store);
+
+        /* While `hangs`, the daemon's own writes to its state directory fail instead of waiting. */
+        void (*spare_shelf)(Probes *probes, bool hangs);
 };

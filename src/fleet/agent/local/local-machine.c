@@ -10,6 +10,7 @@
 #include "base/files-paths.h"
 #include "fleet/agent/former-units.h"
 #include "fleet/agent/local/local-containers.h"
+#include "fleet/disk/state-disk.h"
 #include "os/file.h"
 
 enum { STORE_FDS_MAX = 64 }; /* the store opens its directories before it has clients */
@@ -105,6 +106,8 @@ static void list_disks(AgentMachine *base, Disks *ret) {
 }
 
 static int remember(AgentMachine *base, const char *unit, Error *error) {
+        if (state_disk_check(error) < 0)
+                return -EIO;
         return former_units_add(container_of(base, LocalMachine, base)->volumes->state_dir, unit, error);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "fleet/agent/local/local-containers.h"
+#include "fleet/disk/state-disk.h"
 #include "os/file.h"
 #include "os/link.h"
 
@@ -27,6 +28,8 @@ static int read_ipam(NetworkHost *host, Buffer *to, Error *error) {
 static int write_ipam(NetworkHost *host, Slice text, Error *error) {
         _cleanup_free_ char *path = ipam_path(host);
 
+        if (state_disk_check(error) < 0)
+                return -EIO;
         return path ? min_of(file_replace(path, 0644, text, false, error), 0) : -ENOMEM;
 }
 

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "fleet/agent/local/local-containers.h"
 #include "fleet/agent/local/local-machine.h"
+#include "fleet/disk/state-disk.h"
 #include "fleet/unit/volume-name.h"
 
 #define SURVEY_EVERY (30 * USEC_PER_SEC)
@@ -166,6 +167,10 @@ static Usec sample_stall(Probes *base) {
         return before > 0 && probes->idle > before + PROBE_TICK ? probes->idle - before - PROBE_TICK : 0;
 }
 
+static void spare_shelf(_unused_ Probes *base, bool hangs) {
+        state_disk_set_hanging(hangs);
+}
+
 static bool is_storeless(Probes *base, bool has_ill_store) {
         const LocalProbes *probes = local_of(base);
 
@@ -179,7 +184,8 @@ void local_probes_init(LocalProbes *probes, uv_loop_t *loop, const LocalVolumes 
                                          .engine = sample_engine,
                                          .echo = sample_echo,
                                          .stall = sample_stall,
-                                         .is_storeless = is_storeless},
+                                         .is_storeless = is_storeless,
+                                         .spare_shelf = spare_shelf},
                                 .loop = loop,
                                 .volumes = volumes,
                                 .http = http,
