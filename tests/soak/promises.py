@@ -15,6 +15,7 @@ from watchers import Writers
 
 TIDY_SECONDS = 60  # only ends a wait that would never end
 REPEATS = 3
+ERRORS_SHOWN_SECONDS = 180  # the status reports the errors of an entrance for so long, and an ill one has had many
 STORE = "/run/faering/store/client.sock"
 # A listing leaves out the directories whose names begin with "_", and one of these may be missing.
 LIST_KEYS = f"for top in / /_coreos.com /_faering; do faering store --endpoints unix://{STORE} ls --recursive $top 2>/dev/null || :; done"
@@ -32,6 +33,7 @@ class Promises(Judge):
     def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, commands: Commands, writers: Writers, faults: Faults):
         super().__init__(cluster, journal, clients)
         self.commands, self.writers, self.daemons, self.kills = commands, writers, faults.daemons, faults.kills
+        self.faults = faults
 
     def check(self) -> bool:
         """Returns whether the cluster has converged. If it has not, no further step can be judged."""
@@ -110,7 +112,10 @@ class Promises(Judge):
         soon = time.time() + SETTLE_SECONDS / 2
         for name in self.cluster.names:
             verdict = self.clients.ask_status(name)
-            if problems := [one for one in verdict.problems if not (one in verdict.crashing and may_be_crashing(one, self.kills, soon))]:
+            problems = [one for one in verdict.problems if not (one in verdict.crashing and may_be_crashing(one, self.kills, soon))]
+            if self.faults.cured + ERRORS_SHOWN_SECONDS > soon:
+                problems = [one for one in problems if not one.startswith("entrance book.test")]
+            if problems:
                 raise NotYet(f"status on {name} has the problems {', '.join(problems)}")
 
     def look_at_recoveries(self) -> None:
