@@ -329,6 +329,8 @@ int fleet_transfer_follow_move(FleetGroup *group, const json_t *transfer) {
         printf("Moved %s to %s\n", buffer_string(&names) ?: "", fleet_machine_label(json_text(end, "to")).text);
         if (*json_text(end, "problem"))
                 fleet_complain(group, "warning: %s", json_text(end, "problem"));
+        if (json_flag(end, "waitsForDisk") && *json_text(end, "why"))
+                fleet_complain(group, "%s", json_text(end, "why"));
         return 0;
 }
 

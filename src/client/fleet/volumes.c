@@ -104,7 +104,8 @@ bool fleet_transfer_has_failed(const json_t *transfer) {
 }
 
 bool fleet_transfer_is_finished(const json_t *transfer) {
-        return fleet_transfer_has_failed(transfer) || fleet_transfer_is_at(transfer, "setting-aside done");
+        return fleet_transfer_has_failed(transfer) || fleet_transfer_is_at(transfer, "setting-aside done") ||
+               json_flag(transfer, "waitsForDisk");
 }
 
 json_t *fleet_transfer_of(const json_t *volume, const char *kind) {

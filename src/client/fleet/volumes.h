@@ -35,7 +35,7 @@ int fleet_client_order_volume(FleetClient *client, const char *order, const json
 bool fleet_transfer_is_at(const json_t *transfer, const char *steps);
 bool fleet_transfer_has_failed(const json_t *transfer);
 
-/* Whether all that remains is the tidying up, which may wait for a machine that never returns. */
+/* Whether all that remains is the tidying up, which may wait for a machine or a disk that never returns. */
 bool fleet_transfer_is_finished(const json_t *transfer);
 
 /* The volume's first transfer of that kind (NULL: any) that is not finished, or NULL. Borrowed. */

@@ -51,7 +51,7 @@ DrillStep drill_next_step(DrillGroup *group, Usec now, DrillMember **ret_member)
         return *ret_member ? DRILL_STEP_FAIL : DRILL_STEP_PASS;
 }
 
-/* A recovery stays in "setting-aside" until the lost home returns, which it may never do. */
+/* The tidying up after a transfer may wait for ever, for a lost home or a broken disk. */
 bool drill_must_yield(const json_t *all, const char *machine) {
         const json_t *volume, *transfer;
         size_t i, k;
@@ -60,7 +60,8 @@ bool drill_must_yield(const json_t *all, const char *machine) {
                 json_array_foreach (json_object_get(volume, "transfers"), k, transfer)
                         if (str_equals(json_text(transfer, "to"), machine) &&
                             !str_equals(json_text(transfer, "kind"), "copy") &&
-                            !str_equals(json_text(transfer, "step"), "setting-aside"))
+                            !str_equals(json_text(transfer, "step"), "setting-aside") &&
+                            !json_flag(transfer, "waitsForDisk"))
                                 return true;
         return false;
 }

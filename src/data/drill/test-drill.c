@@ -116,6 +116,14 @@ static void test_a_drill_yields_to_data_that_arrives(void **state) {
         assert_false(yields_to("copy", "sending", "m1"));
 }
 
+static void test_a_drill_does_not_wait_for_a_broken_disk(void **state) {
+        json_auto_t *all = json_pack("{s:[{s:[{s:s, s:s, s:s, s:b}]}]}", "volumes", "transfers", "kind", "move", "step",
+                                     "dropping", "to", "m1", "waitsForDisk", true);
+
+        (void)state;
+        assert_false(drill_must_yield(all, "m1"));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_drill_is_due_by_request_or_schedule_whatever_the_clocks_did),
@@ -123,6 +131,7 @@ int main(void) {
                 cmocka_unit_test(test_members_start_in_order_and_again_only_in_better_company),
                 cmocka_unit_test(test_a_service_without_a_check_must_keep_running),
                 cmocka_unit_test(test_a_drill_yields_to_data_that_arrives),
+                cmocka_unit_test(test_a_drill_does_not_wait_for_a_broken_disk),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

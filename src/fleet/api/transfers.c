@@ -43,6 +43,8 @@ static int write_transfer(JsonWriter *json, const Registry *registry, const Regi
         json_field_string(json, "why", action.kind == ACTION_WAIT ? action.why.text : "");
         json_field_bool(json, "whyHasProblem", action.why_has_problem && transfer->record.step != STEP_SWEEPING);
         json_field_bool(json, "needsUpgrade", transfer_needs_upgrade(&known));
+        if (transfer_waits_for_disk(&known))
+                json_field_bool(json, "waitsForDisk", true);
         json_field_u64(json, "bytes", json_amount(known.job, "bytes"));
         json_field_u64(json, "total", json_amount(known.job, "total"));
         json_end_object(json);
