@@ -87,6 +87,14 @@ static bool is_party(const Cause *cause, const json_t *volume) {
         return json_find(transfers, "from", cause->id) || json_find(transfers, "to", cause->id);
 }
 
+/* Whether it has moved from that machine, and has not been copied since. IDs begin with their time. */
+static bool has_just_left(const Cause *cause, const json_t *volume) {
+        const json_t *transfer = json_find(json_object_get(volume, "transfers"), "from", cause->id);
+
+        return str_equals(json_text(transfer, "kind"), "move") &&
+               strcmp(json_text(json_object_get(volume, "copy"), "id"), json_text(transfer, "id")) < 0;
+}
+
 /* ---- units ---- */
 
 static bool is_work(const Cause *cause, const char *unit) {
@@ -212,7 +220,7 @@ static Bond find_bond(const Cause *cause, const json_t *problem) {
         case PROBLEM_COPY:
                 return bond_of_copy(cause, volume);
         case PROBLEM_RECOVERY:
-                return bond_if(is_home(cause, volume), BOND_LOOSE);
+                return bond_if(is_home(cause, volume) || has_just_left(cause, volume), BOND_LOOSE);
         case PROBLEM_TRANSFER:
                 return bond_if(is_party(cause, volume), BOND_LOOSE);
         case PROBLEM_ROLE:

@@ -171,6 +171,26 @@ static void test_nobody_is_told_to_start_a_home_that_runs(void **state) {
         assert_string_equal(said(held, 2, "next"), "");
 }
 
+static void test_data_that_has_left_lacks_its_first_copy_for_the_same_cause(void **state) {
+        static const char *const cases[][2] = {{"20270105T121645Z-d536f1", "ill(P) >recovery(P)"},
+                                               {"20270105T121722Z-51585a", "ill(P) recovery(P)"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *facts = make_facts();
+                _cleanup_free_ char *volumes = str_printf(
+                        "{'volumes':{'volumes':[{'name':'rows','machine':'" M1 "','present':true,'group':['rows'],"
+                        "'users':['shop-db@1.service'],'copyState':'fresh','copy':{'id':'%s'}," COPY_ON_M2 ","
+                        "'recovery':{'state':'held','why':'y'},'transfers':[{'id':'20270105T121715Z-0000b7',"
+                        "'kind':'move','step':'dropping','from':'" M3 "','to':'" M1 "','waitsForDisk':true}]}]}}",
+                        cases[i][0]);
+
+                set_illness(facts, 2, "'ill':['disk-read-only']");
+                merge(facts, volumes);
+                expect_only(facts, cases[i][1]);
+        }
+}
+
 static void test_stalling_needs_a_person_only_for_what_stays(void **state) {
         json_auto_t *facts = make_facts(), *report = NULL;
 
@@ -274,6 +294,7 @@ int main(void) {
                 cmocka_unit_test(test_data_that_waits_gets_the_command_that_works),
                 cmocka_unit_test(test_data_is_not_sent_to_a_machine_that_is_unwell),
                 cmocka_unit_test(test_nobody_is_told_to_start_a_home_that_runs),
+                cmocka_unit_test(test_data_that_has_left_lacks_its_first_copy_for_the_same_cause),
                 cmocka_unit_test(test_stalling_needs_a_person_only_for_what_stays),
                 cmocka_unit_test(test_an_illness_comes_before_the_lost_majority),
                 cmocka_unit_test(test_a_machine_that_recovers_gets_a_note),
