@@ -25,7 +25,7 @@ HANGS_SECONDS = 600  # four times what the longest takes beside the others
 LONG = re.compile(r"test_(hosts_postgres|hosts_recovery|machines_offsite|deploy_gate|deploy_keys|hosts_pinned_images|copies_standby|copies_faults|deploy|"
                   r"hosts_deploy_roles|hosts_outlook|hosts_not_knowing|hosts_status_units|hosts_notify|hosts_notify_services|hosts_applications_keys|"
                   r"hosts_applications_keys_faults|host_image|entrance|demo|hosts_shop|hosts_cluster|hosts_status|machines_dashboard|upgrade_0_3|"
-                  r"hosts_docs_guides)\.py")
+                  r"hosts_docs_guides|hosts_illness)\.py")
 # These run daemons that must sync within a time limit. Their files are in memory, because a sync on a disk also waits for what the builds
 # and the other tests write there. The others, among them test_store.py and those of containers and images, use a real disk.
 IN_MEMORY = re.compile(r"test_(auth|cluster_key|copies_faults|demo|discovery|docs_local|etcdctl|faults|fleet|guard|hostile|hosts|"
