@@ -6,17 +6,23 @@ import json
 import platform
 import re
 import shlex
+import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from debs import packages_of
+from faulty_disks import EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH
 from firewalls import advised_commands
 from stock_cluster import ADDRESS, Cluster, stock_cluster
 from stock_guest import SlowGuest
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the guests are for x86-64")
 
-ROWS = "/var/lib/faering/containers/volumes/book_data/_data/rows"
+VOLUMES = "/var/lib/faering/containers/volumes"
+ROWS = f"{VOLUMES}/book_data/_data/rows"
+READ_ONLY = f"sync; echo test >/sys/fs/ext4/$(basename $(findmnt -no SOURCE -T {VOLUMES}))/trigger_fs_error"
+SHUT_DOWN = f"""perl -e 'open(F, "{VOLUMES}") && ioctl(F, {EXT4_IOC_SHUTDOWN}, $how = pack("I", {NO_LOG_FLUSH})) or die $!'"""
 ENFORCED = "faering-default (enforce)"
 LABEL = "cat /proc/self/attr/current"
 UNLOAD = "printf faering-default >/sys/kernel/security/apparmor/.remove"
@@ -114,6 +120,38 @@ def test_after_a_power_cut_the_data_recovers_from_its_copy_and_the_server_return
     assert cluster.write("returned", home.address) and cluster.home() is heir
     assert "synced" in home.sh("find /var/lib/faering -name rows -exec cat {} +").split(), "the old data is never deleted"
     assert len(holders(cluster.guests)) == 1
+
+
+def add_disk(guest: SlowGuest, folder: Path) -> None:
+    """An ext4 for its volumes. It is made here, since a minimal Debian 13 has no mkfs.ext4."""
+    script = "mkfs.ext4 -q -b 4096 disk 1G >&2; tar -cS disk; rm disk"
+    archive = subprocess.run(["sh", "-ec", script], cwd=folder, capture_output=True, check=True).stdout
+    guest.sh(f"tar -xC /var; mkdir -p {VOLUMES}; mount -o loop,errors=remount-ro /var/disk {VOLUMES}; chmod 700 {VOLUMES}", archive)
+
+
+@pytest.mark.parametrize(("disk", "fault"), [("data", "read-only"), ("data", "failed"), ("system", "read-only")])
+def test_the_data_leaves_a_server_whose_disk_fails(cluster: Cluster, tmp_path: Path, disk: str, fault: str):
+    """Kernels differ in what they show of an ext4 that has stopped writing. The data's disk is on Debian 13 if the data is not there yet."""
+    ill = cluster.home()
+    if disk == "data":
+        ill = others(cluster, ill)[-1]
+        add_disk(ill, tmp_path)
+        cluster.sh(f"faering volume move book_data {ill.name} --yes")
+    else:
+        ill.sh("mount -o remount,errors=remount-ro /")  # as Debian's installer sets it
+    cluster.await_write("copied")
+    cluster.sh("faering volume copy book_data")
+    cluster.await_green()
+    assert cluster.write("synced")
+
+    ill.sh(f"{READ_ONLY if fault == 'read-only' else SHUT_DOWN}; ! touch {VOLUMES}/file")
+    cluster.await_status(f"^[^!]*! The disk of {ill.name} has {'become read-only' if fault == 'read-only' else 'failed'}")
+    cluster.await_write("after")
+    heir = cluster.home()
+    kept = {"first", "copied", "after", *(["synced"] if fault == "read-only" else [])}
+    assert heir is not ill and kept <= set(heir.sh(f"cat {ROWS}").split())
+    assert ("book_data was recovered" in cluster.status()) == (fault == "failed")
+    assert not re.search(rf"! {ill.name} [^!]*is down", cluster.status())
 
 
 def test_the_address_moves_when_its_server_loses_power(cluster: Cluster):
