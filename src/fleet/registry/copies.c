@@ -78,6 +78,13 @@ static void compare_with_others(const Registry *registry, const RegistryTransfer
         }
 }
 
+/* A machine that is switched off for the repair has no verdict that counts, and its disk is no better. */
+static bool had_broken_disk(const RegistryMachine *machine) {
+        const Illness *last = machine && !machine->present ? &machine->illness : registry_illness(machine);
+
+        return illness_has_broken(last, DISK_SYSTEM | DISK_VOLUMES);
+}
+
 int registry_transfer_case(const Registry *registry, const RegistryTransfer *known, TransferCase *ret) {
         static const VolumeRecord absent = {VOLUME_OPEN, "", 0, ""};
         const Transfer *transfer = &known->record;
@@ -89,7 +96,7 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
                 .volumes = calloc(json_object_size(transfer->volumes), sizeof(*found.volumes)),
                 .job = job && json_amount(job->json, "asked") == known->index ? job->json : NULL,
                 .has_copy = registry_note(&registry->copies, transfer->from, transfer->copy),
-                .has_broken_worker = illness_has_broken(registry_illness(worker), DISK_SYSTEM | DISK_VOLUMES),
+                .has_broken_worker = had_broken_disk(worker),
         };
         const char *name;
         json_t *value;
