@@ -46,14 +46,14 @@ static const IllWords words[ILL_KIND_COUNT] = {
                         {"Open the tunnel's UDP port in the firewall of ", ", and in that of your provider."}},
         [ILL_PACKET_LOSS] = {{"", " keeps losing packets"},
                              "It also keeps losing packets.",
-                             {"If that lasts, check the network of ", "."}},
+                             {"If the loss lasts, check the network of ", "."}},
         [ILL_STALLING] = {{"", " keeps stalling"},
                           "It also keeps stalling.",
-                          {"If that lasts, check the load and the memory of ",
+                          {"If the stalls go on, check the load and the memory of ",
                            ", and its host if it is a virtual machine."}},
         [ILL_FLAPPING] = {{"", " keeps leaving the cluster and coming back"},
                           "It also keeps leaving the cluster.",
-                          {"If that lasts, \"journalctl -u faering-fleet\" on ", " says why."}},
+                          {"\"journalctl -u faering-fleet\" on ", " says why."}},
         [ILL_OTHER] = {{"", " has an illness that this release does not know"},
                        "It also has an illness that this release does not know.",
                        {"Run \"faering status\" on ", "."}},
@@ -164,9 +164,11 @@ static void advise_recovery(Telling *telling, const json_t *volume) {
         Buffer *next = begin_sentence(&telling->next);
 
         if (copy)
-                (void)buffer_printf(
-                        next, "\"faering volume recover %s\" starts now from the copy on %s, which is %s old.",
-                        shell_word(name).text, copies_place(&judge->names, copy).text, copies_age(copy).text);
+                (void)buffer_printf(next,
+                                    "\"faering volume recover %s\" starts now from the copy on %s, which is %s old, "
+                                    "and gives up the later writes.",
+                                    shell_word(name).text, copies_place(&judge->names, copy).text,
+                                    copies_age(copy).text);
         else if (absent)
                 (void)buffer_printf(next, "Bring back %s, which has the copy, and run \"faering volume recover %s\".",
                                     copies_place(&judge->names, absent).text, shell_word(name).text);

@@ -103,7 +103,8 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                                          "named above."));
         else if (*json_text(recovery, "slow")) {
                 judge_add_problem(judge, PROBLEM_RECOVERY, name,
-                                  str_printf("A recovery of %s would first have to duplicate its copy: %s.", group,
+                                  str_printf("A recovery of %s would first have to duplicate its copy on %s: %s.",
+                                             group, machine_names_label(&judge->names, json_text(recovery, "to")).text,
                                              json_text(recovery, "slow")),
                                   strdup("It would still work, but take longer."));
                 judge_amend_impact(judge, IMPACT_NONE);
