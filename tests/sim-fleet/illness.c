@@ -271,11 +271,18 @@ static void new_work_avoids_it(Stage *stage) {
         (void)registry_destroy_unit(world->seen, NEWCOMER, NULL, NULL);
 }
 
+/* A shutdown may end the registration before the leases, so these get a whole TTL more. */
 static void the_home_is_switched_off(Stage *stage) {
+        const bool shuts_down = draw(stage, 2);
+
         bodies_afflict(stage->home, AILMENT_DATA_FAILS);
-        pass(stage, draw(stage, stage->after));
+        pass(stage, 3 * SEC + draw(stage, stage->after - 3 * SEC));
+        if (shuts_down) {
+                machine_leave(stage->home);
+                pass(stage, SEC / 2);
+        }
         machine_power_off(stage->home);
-        expect_elsewhere(stage, stage->due + TIME_TO_START);
+        expect_elsewhere(stage, stage->due + TIME_TO_START + (shuts_down ? stage->world->plan.ttl : 0));
 }
 
 static void the_disk_comes_back_in_time(Stage *stage) {
