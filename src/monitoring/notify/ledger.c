@@ -80,7 +80,7 @@ static Impact stored_impact(const json_t *entry, const char *key) {
 
 static void forget(Step *step, json_t *entry) {
         static const char *const members[] = {"since",  "gone",   "active",     "told",   "follows", "freed",
-                                              "folded", "impact", "toldImpact", "wanted", "worse"};
+                                              "folded", "impact", "toldImpact", "wanted", "worse",   "toldTitles"};
 
         for (size_t i = 0; i < ARRAY_SIZE(members); i++)
                 put(step, entry, members[i], 0);
@@ -122,11 +122,23 @@ static bool is_wanted(Step *step, json_t *entry, Impact impact, int64_t patience
         return false;
 }
 
-/* An illness speaks for its consequences. So it is told again when it comes to affect visitors, or to need a person. */
-static void see_worsening(Step *step, json_t *entry, Impact impact) {
-        const Impact added = impact & ~stored_impact(entry, "toldImpact") & (step->look->only ?: IMPACT_BOTH);
+/*
+ * An illness speaks for its consequences. So it is told again when it comes to affect visitors, or to need a person. A
+ * machine has one entry for all its illnesses, and each of them is told once.
+ */
+static bool is_untold(const Step *step, const json_t *entry, const json_t *problem) {
+        const Impact impact = impact_read(problem), only = step->look->only;
+        const char *title = json_text(problem, "title");
 
-        if (!notify_number(entry, "told") || notify_number(entry, "news") || added == IMPACT_NONE)
+        if (impact & ~stored_impact(entry, "toldImpact") & (only ?: IMPACT_BOTH))
+                return true;
+        if (only != IMPACT_NONE && !(impact & only))
+                return false;
+        return *title && !json_has_text(json_object_get(entry, "toldTitles"), title);
+}
+
+static void see_worsening(Step *step, json_t *entry, const json_t *problem) {
+        if (!notify_number(entry, "told") || notify_number(entry, "news") || !is_untold(step, entry, problem))
                 put(step, entry, "worse", 0);
         else if (has_lasted(step, entry, "worse", step->look->after))
                 put(step, entry, "news", step->look->now);
@@ -157,7 +169,7 @@ static void see_present(Step *step, const char *key, json_t *entry, const json_t
                 return;
         }
         if (notify_number(entry, "active") && is_illness(key))
-                see_worsening(step, entry, impact_read(problem));
+                see_worsening(step, entry, problem);
         if (notify_number(entry, "active") || !begins(step, key, entry, problem))
                 return;
         put(step, entry, "active", 1);
@@ -327,6 +339,14 @@ static void count_up(Step *step, json_t *object, const char *key) {
         put(step, object, key, notify_number(object, key) + 1);
 }
 
+static void note_title(Step *step, json_t *entry, const char *title) {
+        if (!*title || json_has_text(json_object_get(entry, "toldTitles"), title))
+                return;
+        if (!json_is_array(json_object_get(entry, "toldTitles")))
+                step->lacks_memory |= json_object_set_new(entry, "toldTitles", json_array()) < 0;
+        step->lacks_memory |= json_array_append_new(json_object_get(entry, "toldTitles"), json_string(title)) < 0;
+}
+
 static void tell(Step *step, json_t *message, const NotifyTopic *topic, const char *key, json_t *entry) {
         const bool is_active = notify_number(entry, "active");
         json_t *list = json_object_get(message, is_active ? "problems" : "over");
@@ -344,8 +364,10 @@ static void tell(Step *step, json_t *message, const NotifyTopic *topic, const ch
                 put(step, entry, "told", 1);
                 put(step, entry, "toldImpact", stored_impact(entry, "toldImpact") | stored_impact(entry, "impact"));
                 put(step, entry, "worse", 0);
-                if (is_illness(key))
+                if (is_illness(key)) {
+                        note_title(step, entry, json_text(find_problem(step, key), "title"));
                         fold_consequences(step, key);
+                }
                 return;
         }
         forget(step, entry);

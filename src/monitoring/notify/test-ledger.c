@@ -239,6 +239,19 @@ static void test_an_illness_is_told_again_once_when_it_comes_to_need_a_person(vo
         assert_int_equal(impact_read(last(&world)), IMPACT_PERSON);
 }
 
+static void test_each_illness_of_a_machine_is_told_once(void **state) {
+        static const char *const titles[] = {"m3 keeps stalling", "The disk of m3 has failed"};
+        _cleanup_world_ World world = world_make();
+
+        (void)state;
+        for (size_t i = 0; i < 6; i++) {
+                (void)json_object_set_new(set(&world, "problems", "ill/3", true), "title", json_string(titles[i % 2]));
+                assert_int_equal(pass(&world, HOUR), min_of(i + 1, (size_t)2));
+        }
+        assert_string_equal(json_text(json_array_get(json_object_get(last(&world), "problems"), 0), "title"),
+                            titles[1]);
+}
+
 static void test_a_filter_tells_what_comes_to_qualify_and_its_end(void **state) {
         _cleanup_world_ World world = world_make();
 
@@ -500,6 +513,7 @@ int main(void) {
                 cmocka_unit_test(test_a_told_problem_is_not_over_by_becoming_a_consequence),
                 cmocka_unit_test(test_a_late_consequence_is_told_only_if_it_outlasts_its_cause),
                 cmocka_unit_test(test_an_ill_machine_that_goes_down_is_news),
+                cmocka_unit_test(test_each_illness_of_a_machine_is_told_once),
                 cmocka_unit_test(test_an_illness_is_told_again_once_when_it_comes_to_need_a_person),
                 cmocka_unit_test(test_a_filter_tells_what_comes_to_qualify_and_its_end),
                 cmocka_unit_test(test_recovery_is_told_at_once_and_is_never_over),
