@@ -479,7 +479,9 @@ bool facts_is_own_illness_known(void) {
         Error error = ERROR_NONE;
         const json_t *own;
 
-        if (fleet_client_open(&fleet, &error) < 0)
+        if (fleet_client_init(&fleet) < 0)
+                return false;
+        if (fleet_client_connect(&fleet, &error) < 0) /* a context would be read from the disk that has failed */
                 return false;
         if (fleet_client_get(&fleet, "/faering/v1/overview", NULL, GLANCE_TIMEOUT, &answer, &error) < 0)
                 return false;
