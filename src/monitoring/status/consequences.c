@@ -77,7 +77,7 @@ static Bond bond_of_copy(const Cause *cause, const json_t *volume) {
         const bool has_copy = str_equals(json_text(json_object_get(volume, "copy"), "machine"), cause->id);
 
         if (!has(cause, STOPS_DAEMONS))
-                return BOND_NONE;
+                return bond_if(has(cause, ILL_BIT(ILL_ENGINE_SILENT)) && is_home(cause, volume), BOND_SILENT);
         return bond_if(is_home(cause, volume) || has_copy, BOND_SILENT);
 }
 

@@ -294,6 +294,8 @@ static void tell_of_work(Telling *telling) {
                 general = "Moving is turned off there with FLEET_ILLNESS=report.";
         else if (!ill->has_refuge)
                 general = "No other machine is better off.";
+        else if (ill->illnesses & ILL_BIT(ILL_ENGINE_SILENT))
+                general = "It gets no new work. Its services with data stay, since only the engine can stop them.";
         else if (json_array_size(ill->work) == 0)
                 general = "It gets no new work, and has none left that this harms.";
         if (general)
