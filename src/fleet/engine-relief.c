@@ -12,6 +12,7 @@
 #include "fleet/relief/fate.h"
 #include "fleet/schedule/move.h"
 #include "fleet/schedule/teams.h"
+#include "fleet/unit/volume-name.h"
 
 #define MINUTE (60 * USEC_PER_SEC)
 
@@ -62,10 +63,25 @@ static int keep_record(Engine *engine, const RegistryRelief *record) {
         return put_record(engine, record);
 }
 
+/* A disk that they have filled stays full, so that proves nothing about the unit. */
+static bool has_left_files(const Engine *engine, const PictureUnit *unit) {
+        const StringList *volumes = &unit->requirements->volumes;
+
+        for (size_t i = 0; i < volumes->length; i++) {
+                const RegistryTransfer *move = fate_find_move(engine->registry, volumes->items[i]);
+
+                if (volume_is_path(volumes->items[i]) || (move && !transfer_has_ended(&move->record)))
+                        return true;
+        }
+        return false;
+}
+
 static bool has_left(const Engine *engine, const Picture *picture, const RegistryRelief *record) {
         const PictureUnit *unit = picture_unit(picture, record->unit);
 
         if (!unit || !unit->target)
+                return false;
+        if (record->ill & ILLNESS_BIT(ILLNESS_DISK_FULL) && has_left_files(engine, unit))
                 return false;
         if (!str_equals(unit->target->id, record->machine))
                 return !registry_state(engine->registry, record->machine, record->unit);
