@@ -636,6 +636,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .store = server->client,
                 .sealing = server->sealing,
                 .copier = server->copier,
+                .engine_hangs = &server->probes.engine_hangs,
                 .http = server->others,
                 .picture = api_picture,
                 .registered = api_registered,

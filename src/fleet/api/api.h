@@ -30,6 +30,7 @@ typedef struct FleetApi {
         List tunnels;               /* see tunnel.h; list_init() it */
         const Networking *networking; /* may be NULL */
         LocalCopier *copier;
+        const bool *engine_hangs;         /* the container engine does so at this moment; may be NULL */
         SecretService *sealing;           /* may be NULL */
         struct Entrance *entrance;  /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */

@@ -9,7 +9,15 @@
 
 #include "fleet/api/handlers.h"
 #include "fleet/api/tunnel.h"
+#include "fleet/registry/illness.h"
 #include "os/unix-socket.h"
+
+/* Such an engine still accepts connections, and each command would wait for it without end. */
+static bool engine_hangs(const FleetApi *api) {
+        const Illness *illness = registry_illness(registry_machine(api->registry, api->machine));
+
+        return api->engine_hangs && *api->engine_hangs && illness->ill & ILLNESS_BIT(ILLNESS_ENGINE_SILENT);
+}
 
 void fleet_engine_tunnel_handle(FleetApi *api, HttpRequest *request, const char *path) {
         Error error;
@@ -22,7 +30,7 @@ void fleet_engine_tunnel_handle(FleetApi *api, HttpRequest *request, const char 
         }
         if (!fleet_tunnel_is_for_here(api, request))
                 return;
-        fd = unix_socket_connect("/run/faering/containers.sock");
+        fd = engine_hangs(api) ? -ETIMEDOUT : unix_socket_connect("/run/faering/containers.sock");
         if (fd == -ENOENT)
                 fd = unix_socket_connect("/run/docker.sock");
         if (fd >= 0) {

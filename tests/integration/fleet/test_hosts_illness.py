@@ -223,6 +223,19 @@ def test_an_engine_that_cannot_start_containers_loses_its_service_and_gets_no_ot
 
 
 @pytest.mark.variant
+def test_commands_do_not_wait_for_an_engine_that_hangs(ward: Ward) -> None:
+    plain = Diary(ward, "plain", (), "m2")
+    ward.host("m2").sh("systemctl kill --kill-whom main -s STOP faering-containers")
+    ward.await_cause("The container engine of m2 does not answer", "Its services with data stay")
+    assert "only fixed ports are shown for m2" in ward.first.run("faering", "app", "ps", "plain").stderr
+    Application(ward.machines, "later", {"main": service(healthcheck=QUICK_CHECK)}).deploy()
+
+    ward.host("m2").sh("systemctl kill --kill-whom main -s CONT faering-containers")
+    ward.await_green()
+    assert plain.home() == "m2" and plain.rows() == ["copied", "synced"]
+
+
+@pytest.mark.variant
 def test_nothing_leaves_a_machine_that_only_reports(ward: Ward) -> None:
     ward.host("m2").sh("echo FLEET_ILLNESS=report >>/etc/faering/fleet.env; systemctl restart faering-fleet")
     guarded = Diary(ward, "guarded", GUARDED, "m2")

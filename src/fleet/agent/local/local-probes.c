@@ -109,6 +109,14 @@ static uint64_t find_disk(Probes *base, const char *volume) {
 
 /* ---- the container engine ---- */
 
+static void ask_engine(LocalProbes *probes, Usec now);
+
+/* Once there was an engine of ours, docker.socket is not asked: it would start one that an administrator has stopped. */
+static const char *choose_socket(LocalProbes *probes) {
+        probes->has_own_engine |= access(OWN_SOCKET, F_OK) == 0;
+        return !probes->has_own_engine && access(DOCKER_SOCKET, F_OK) == 0 ? DOCKER_SOCKET : OWN_SOCKET;
+}
+
 /* Docker, and an engine of an older release, do not know the route. That they answer is all that can be learnt. */
 static void on_answer(HttpCall *call, int r, const Error *failure) {
         LocalProbes *probes = http_call_userdata(call);
@@ -121,11 +129,13 @@ static void on_answer(HttpCall *call, int r, const Error *failure) {
                 probes->answer = ENGINE_UNREACHED;
         else
                 probes->answer = *probes->problem.text ? ENGINE_CANNOT_START : ENGINE_WORKS;
+        probes->engine_hangs = r == -ETIMEDOUT;
+        if (probes->engine_hangs) /* so that its first answer is heard at once */
+                ask_engine(probes, clock_monotonic());
 }
 
 static void ask_engine(LocalProbes *probes, Usec now) {
         static const HttpCallOps ops = {.done = on_answer};
-        const bool is_docker = access(OWN_SOCKET, F_OK) < 0 && access(DOCKER_SOCKET, F_OK) == 0;
         Url engine = {.scheme = URL_UNIX};
         const HttpCallSpec spec = {.url = &engine,
                                    .target = "/faering/starts",
@@ -133,7 +143,7 @@ static void ask_engine(LocalProbes *probes, Usec now) {
                                    .head_timeout = ANSWER_TIME,
                                    .idle_timeout = ANSWER_TIME};
 
-        TEXT_COPY(engine.host, is_docker ? DOCKER_SOCKET : OWN_SOCKET);
+        TEXT_COPY(engine.host, choose_socket(probes));
         probes->asked = now;
         if (http_client_call(probes->http, &spec, &ops, probes, &probes->question) < 0)
                 probes->question = NULL;

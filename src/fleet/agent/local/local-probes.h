@@ -25,6 +25,8 @@ typedef struct LocalProbes {
         Usec asked;
         EngineAnswer answer; /* that has not been passed on yet */
         Error problem;
+        bool has_own_engine;
+        bool engine_hangs; /* it has let the last question time out, and has not answered since */
 
         LocalEcho echo;
         Usec idle; /* that the loop had slept in all at the last tick; 0: there was none */
