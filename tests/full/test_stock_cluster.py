@@ -131,7 +131,8 @@ def add_disk(guest: SlowGuest, folder: Path) -> None:
 
 @pytest.mark.parametrize(("disk", "fault"), [("data", "read-only"), ("data", "failed"), ("system", "read-only")])
 def test_the_data_leaves_a_server_whose_disk_fails(cluster: Cluster, tmp_path: Path, disk: str, fault: str):
-    """Kernels differ in what they show of an ext4 that has stopped writing. The data's disk is on Debian 13 if the data is not there yet."""
+    """Kernels differ in what they show of an ext4 that has stopped writing, and 6.12 refuses reads, too. The data's disk is on Debian 13
+    if the data is not there yet."""
     ill = cluster.home()
     if disk == "data":
         ill = others(cluster, ill)[-1]
@@ -145,12 +146,14 @@ def test_the_data_leaves_a_server_whose_disk_fails(cluster: Cluster, tmp_path: P
     assert cluster.write("synced")
 
     ill.sh(f"{READ_ONLY if fault == 'read-only' else SHUT_DOWN}; ! touch {VOLUMES}/file")
-    cluster.await_status(f"^[^!]*! The disk of {ill.name} has {'become read-only' if fault == 'read-only' else 'failed'}")
+    is_readable = "synced" in ill.sh(f"cat {ROWS} || true")
+    assert is_readable == (fault == "read-only" and not ill.sh("uname -r").startswith("6.12."))
+    cluster.await_status(f"^[^!]*! The disk of {ill.name} has {'become read-only' if is_readable else 'failed'}")
     cluster.await_write("after")
     heir = cluster.home()
-    kept = {"first", "copied", "after", *(["synced"] if fault == "read-only" else [])}
+    kept = {"first", "copied", "after", *(["synced"] if is_readable else [])}
     assert heir is not ill and kept <= set(heir.sh(f"cat {ROWS}").split())
-    assert ("book_data was recovered" in cluster.status()) == (fault == "failed")
+    assert ("book_data was recovered" in cluster.status()) != is_readable
     assert not re.search(rf"! {ill.name} [^!]*is down", cluster.status())
 
 
