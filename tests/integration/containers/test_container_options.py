@@ -148,11 +148,11 @@ def test_a_late_engine_still_hears_why_a_start_failed(tmp_path: Path):
     Only for a terminal does the shim call it before the engine is there."""
     shim = tmp_path / "shim"
     shim.write_text(f"""#!/bin/sh
-        [ "$1" = --id ] || exec {BUILD}/src/containers/shim/faering-shim "$@"
+        [ "$1" = --id ] && [ "${{2#trial}}" = "$2" ] || exec {BUILD}/src/containers/shim/faering-shim "$@"
         mkfifo {tmp_path}/deleted
         {BUILD}/src/containers/shim/faering-shim "$@" --runtime {tmp_path}/runtime && cat {tmp_path}/deleted""")
     (tmp_path / "runtime").write_text(f"""#!/bin/sh
-        [ "$7" = delete ] && exec true >{tmp_path}/deleted
+        [ "$3" = delete ] && exec true >{tmp_path}/deleted
         echo '{{"level":"error","msg":"the true reason"}}' >"$4"; exit 1""")
     for script in shim, tmp_path / "runtime":
         script.chmod(0o755)
