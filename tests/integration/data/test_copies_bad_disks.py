@@ -103,7 +103,7 @@ def test_a_volume_moves_from_a_disk_that_takes_nothing(site: Site, volume: Volum
         site.faering(f"volume move {volume.path} m3 --yes")
         wait_until("it writes on m3", site.path("m3", noted).exists)
         wait_until("only the old data is left", lambda: all(one.get("waitsForDisk") for one in site.volume(volume.path)["transfers"]))
-        assert site.volume(volume.path)["hostname"] == "m3"
+        assert [site.volume(volume.path)[key] for key in ("hostname", "state")] == ["m3", "ready"]
         assert set(site.path("m2", noted).read_text().split()) <= set((site.files("m3", volume.path) / "rows").read_text().split())
         check(site.files("m3", volume.path) / "all", expected)
         assert not volume.problems()
