@@ -9,6 +9,7 @@ libdl = compiler.find_library('dl', required: false)
 libmnl = dependency('libmnl')
 
 os_sources = files(
+  'announce.c',
   'caller-files.c',
   'caller-link.c',
   'caller-output.c',

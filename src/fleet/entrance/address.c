@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "fleet/entrance/task.h"
 #include "net/address.h"
+#include "os/announce.h"
 #include "os/file.h"
 #include "os/link.h"
 #include "os/neighbor.h"
@@ -225,6 +226,18 @@ static void observe(Slot *slot, bool holds, bool was_apart, Usec now) {
                 slot->claim_problem = (Error)ERROR_NONE;
 }
 
+/*
+ * A machine that is cut off from the others takes the address, too, and its keepalived announces it again and again. If the
+ * visitors' router still hears that, the last announcement wins. So the side with the majority announces it at each tick.
+ */
+static void defend(const Slot *slot) {
+        const AddressService *service = slot->service;
+        const bool misses_peer = service->present < json_object_size(json_object_get(service->plan, "peers"));
+
+        if (slot->priority.holds && !slot->address.claim && misses_peer && service->lonely_ticks == 0)
+                (void)announce_address(slot->place.link, slot->address.text); /* keepalived's own go on */
+}
+
 static json_t *describe(const Slot *slot) {
         return json_pack("{sI,sb,sb,ss,ss}", "id", slot->address.id, "holds", slot->priority.holds, "claimed",
                          slot->is_claimed, "problem", slot->problem.text, "claimProblem", slot->claim_problem.text);
@@ -277,6 +290,7 @@ static void tend(AddressService *service, const struct ifaddrs *links, Usec now)
                         (void)signal_unit(service, SIGTERM); /* in case somebody has only deleted its files */
                 }
                 observe(slot, competes && slot->place.is_here, was_apart, now);
+                defend(slot);
                 (void)json_object_set_new(json_object_get(report, "addresses"), slot->address.text, describe(slot));
         }
         configure(service, text_of(&file));

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 from host_machines import form_cluster
-from hosts import NET, SWITCH_ADDRESS, Hosts, needs_hosts, wait_until
+from hosts import NET, NET6, SWITCH_ADDRESS, Hosts, needs_hosts, run, wait_until
 from shared_address import (ADDRESS, COMMAND, ROUTED, UNIT, add_address, cloud, cut_power, hanging, holder, holders, publish_shop, refusal, restore_power,
                             settle, visit)
 from statuses import await_status
@@ -112,6 +112,35 @@ def test_a_holder_without_a_majority_gives_way_but_the_last_machine_serves(hosts
     first.hears_all()
     for host in others:
         host.heal()
+
+
+def test_a_machine_that_is_cut_off_cannot_keep_the_visitors(hosts: Hosts) -> None:
+    """The switch hears both sides. Each wrong entry in its tables stands for an announcement of the machine that is cut off."""
+    six = f"{NET6}:50"
+    corrections = {ADDRESS: 0, six: 0}
+
+    def is_corrected_often() -> bool:
+        for address in corrections:
+            if lonely_mac not in run(*hosts.inside("ip", "neighbor", "show", address)).stdout:
+                corrections[address] += 1
+                run(*hosts.inside("ip", "neighbor", "replace", address, "dev", "br0", "lladdr", lonely_mac, "nud", "stale"))
+        return min(corrections.values()) > 12  # keepalived alone needs minutes for that many
+
+    settle(hosts)
+    run(*hosts.inside("ip", "address", "add", "dev", "br0", f"{NET6}:1/64", "nodad"))
+    for host in hosts:
+        host.ok("ip", "address", "add", "dev", "host0", f"{NET6}:{10 + host.number}/64", "nodad")
+    add_address(hosts[0], six)
+    settle(hosts, six)
+    first, (lonely, third) = settle(hosts)
+    lonely_mac = lonely.read("/sys/class/net/host0/address").strip()
+    hosts.part([lonely], [first, third])
+    try:
+        wait_until("the cluster misses it", lambda: lonely.address not in first.run("fleetctl", "list-machines").stdout)
+        wait_until(lambda: f"the switch is corrected again and again: {corrections}", is_corrected_often)
+    finally:
+        hosts.heal()
+    first.ok(*COMMAND, "remove", six)
 
 
 def test_only_a_machine_with_a_majority_claims(hosts: Hosts) -> None:
