@@ -274,6 +274,24 @@ static void test_links_come_and_go_with_their_unit(void **state) {
         end_watch();
 }
 
+static void test_a_unit_that_was_not_found_at_first_is_loaded_once_it_runs(void **state) {
+        Watch w = {0};
+        void *backend;
+
+        (void)state;
+        (void)list_open(&watch_events, &w, &backend);
+        load_and_wait(&w.sweep, "web.service", supervisor_test_unit(TEST_RUNS));
+        shell("mv " LINKS "web.service /run/web.link && systemctl daemon-reload");
+        while (!str_equals(w.last.load, "not-found"))
+                (void)uv_run(&loop, UV_RUN_ONCE);
+        shell("mv /run/web.link " LINKS "web.service");
+        supervisor_start(opened, "web.service", on_done, &w.sweep);
+        wait_active(&w, "active");
+        while (!str_equals(w.last.load, "loaded"))
+                (void)uv_run(&loop, UV_RUN_ONCE);
+        end_watch();
+}
+
 static void on_refused(void *userdata, int r, const Error *error) {
         assert_int_equal(r, -EEXIST);
         assert_non_null(strstr(error->text, LINKS "taken.service"));
@@ -312,6 +330,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_programs_end_through_the_recorded_states),
                 cmocka_unit_test(test_links_come_and_go_with_their_unit),
+                cmocka_unit_test(test_a_unit_that_was_not_found_at_first_is_loaded_once_it_runs),
                 cmocka_unit_test(test_a_file_of_somebody_else_is_not_replaced),
                 cmocka_unit_test(test_a_new_systemd_is_followed),
                 cmocka_unit_test(test_a_lost_bus_is_found_again_without_haste),

@@ -221,6 +221,9 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
         if (read_properties(unit, m) < 0)
                 return 0;
         systemd_state_changed(s, unit);
+        /* No signal has LoadState. A unit that systemd did not find at our last look has been found if it starts. */
+        if (was_at_rest && !is_at_rest(&unit->state) && unit->loaded && !str_equals(unit->state.load, "loaded"))
+                (void)systemd_state_fetch(s, unit);
         if (!is_at_rest(&unit->state))
                 unit->end_check = systemd_request_cancel(unit->end_check);
         else if (!was_at_rest && !unit->has_job && !unit->end_check)
