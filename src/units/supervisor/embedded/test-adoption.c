@@ -1,6 +1,8 @@
 /* A second supervisor takes over what a first one has left running, or what ran when it was killed. */
 #include <dirent.h>
+#include <poll.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 
 #include "units/supervisor/embedded/test-machine.h"
@@ -593,6 +595,51 @@ static void test_a_start_that_the_spawner_takes_along_fails_and_the_next_one_is_
         assert_string_equal(read_file(m, "runs", text, sizeof(text)), "x\n");
 }
 
+/* The supervisor is killed while it waits for the spare, which is stopped. */
+static void ask_a_stopped_spare(Machine *m) {
+        _cleanup_free_ char *path = str_printf("%s/spare", m->folder), *stat = str_printf("/proc/%d/stat", getpid()), *line = NULL;
+        pid_t its_shim, spare;
+        char text[4096];
+
+        load_in(m, "talks.service", TALKS);
+        load_in(m, "once.service", "[Service]\nExecStart=/bin/sh -c 'echo x >> @/runs; exec sleep 60'\n");
+        assert_int_equal(start(m, "talks.service", NULL), 0);
+        its_shim = parent_of(wait_unit(m, "talks.service", "running").main_pid);
+        spare = find_spare(parent_of(its_shim), its_shim);
+        line = str_printf("%d\n", spare);
+        assert_int_equal(file_replace(path, 0644, slice_from(line), false, NULL), 0);
+        assert_int_equal(kill(spare, SIGSTOP), 0);
+        if (fork() > 0) {
+                (void)start(m, "once.service", NULL);
+                return;
+        }
+        for (bool waits = false; !waits;) {
+                _cleanup_buffer_ Buffer status = BUFFER_INIT;
+
+                waits = strstr(read_file(m, "state/units/once.service", text, sizeof(text)), "\nmaking ") &&
+                        file_read(stat, FILE_SMALL_MAX, &status, NULL) >= 0 && strstr(buffer_string(&status), ") S ");
+        }
+        (void)kill(getppid(), SIGKILL);
+        _exit(0);
+}
+
+static void test_a_start_that_nobody_has_heard_of_is_made_again(void **state) {
+        Machine *m = *state;
+        char text[64];
+        pid_t spare;
+        _cleanup_close_ int end = -1;
+
+        crash(m, ask_a_stopped_spare);
+        spare = atoi(read_file(m, "spare", text, sizeof(text)));
+        end = (int)syscall(SYS_pidfd_open, spare, 0);
+        assert_int_equal(kill(spare, SIGCONT), 0);
+        assert_int_equal(poll(&(struct pollfd){.fd = end, .events = POLLIN}, 1, -1), 1);
+        (void)machine_open(m, &own_events, m);
+        assert_string_not_equal(state_of(m, "once.service").active, "failed");
+        wait_file(m, "runs", "x");
+        assert_string_equal(read_file(m, "runs", text, sizeof(text)), "x\n");
+}
+
 /* The shim of this machine that has "0 NAME" in its title. */
 static pid_t find_shim(Machine *m, const char *name) {
         DIR *proc = opendir("/proc");
@@ -769,6 +816,7 @@ int main(void) {
                 TEST(test_the_end_of_a_shim_is_not_the_end_of_its_unit),
                 TEST(test_the_end_of_the_spawner_touches_no_unit_and_hinders_none),
                 TEST(test_a_start_that_the_spawner_takes_along_fails_and_the_next_one_is_the_first),
+                TEST(test_a_start_that_nobody_has_heard_of_is_made_again),
                 TEST(test_the_end_of_the_spare_hinders_no_start),
                 TEST(test_what_a_unit_says_while_nobody_is_there_is_kept),
                 TEST(test_so_is_what_another_of_its_processes_says),

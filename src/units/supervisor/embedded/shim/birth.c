@@ -24,6 +24,7 @@ typedef struct Birth {
         const SpawnRequest *request;
         ProcessTitle title;
         pid_t shim;
+        bool is_known;       /* whoever asked has been told of the child */
         ChildReport failure; /* step NONE: its program runs */
 } Birth;
 
@@ -71,12 +72,13 @@ static int be_child(void *userdata) {
         Birth *birth = userdata;
 
         set_title(birth->title, getpid(), birth->request); /* the shim's: whoever has heard of it finds it by that */
-        if (tell_born(birth->request, birth->shim, getpid()))
+        birth->is_known = tell_born(birth->request, birth->shim, getpid());
+        if (birth->is_known)
                 birth->failure = child_run(&birth->request->process, NULL, STDIN_FILENO);
         _exit(process_step_exit_status((ProcessStep)birth->failure.step));
 }
 
-/* 0: none could be made, which is told. One that nobody has heard of has ended, as any other may have by then. */
+/* 0: none could be made, which is told, or whoever asked is gone. That child has not run its program, so its end must not count. */
 static pid_t make_child(const SpawnRequest *request, ProcessTitle title) {
         Birth birth = {.request = request, .title = title, .shim = getpid()};
         pid_t child = clone(be_child, child_stack + sizeof(child_stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &birth);
@@ -85,6 +87,8 @@ static pid_t make_child(const SpawnRequest *request, ProcessTitle title) {
                 unit_shim_tell(request->control, &(UnitShimMessage){.kind = UNIT_SHIM_REFUSED, .failure = errno}, NULL, 0);
                 return 0;
         }
+        if (!birth.is_known)
+                return 0;
         if (birth.failure.step == PROCESS_STEP_NONE)
                 unit_shim_tell(request->control, &(UnitShimMessage){.kind = UNIT_SHIM_EXECUTED}, NULL, 0);
         else
