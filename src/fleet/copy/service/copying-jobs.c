@@ -42,7 +42,7 @@ static bool is_unfit(const JobView *view, const CopyGroup *group, const Registry
 
         if (group->recover_after == 0)
                 return !has_copy && (is_home || !copy_group_could_run(view->picture, group, machine->id));
-        return machine->record.applications < APPLICATIONS_RECOVER || is_home || registry_illness(machine)->ill ||
+        return machine->record.applications < APPLICATIONS_RECOVER || is_home ||
                copy_group_find_misfit(view->picture, group, machine->id, &why) != 0;
 }
 
@@ -76,6 +76,24 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
         return take_ptr(holders);
 }
 
+static bool is_ill(const JobView *view, const json_t *holder) {
+        return registry_illness(registry_machine(view->registry, json_text(holder, "id")))->ill;
+}
+
+/* An ill machine is still a better holder than one on which the group could never recover. */
+static int rank_ill_holders(const JobView *view, json_t *holders) {
+        bool has_better = false;
+        json_t *holder;
+        size_t i;
+
+        json_array_foreach (holders, i, holder)
+                has_better |= !json_flag(holder, "unfit") && !is_ill(view, holder);
+        json_array_foreach (holders, i, holder)
+                if (has_better && is_ill(view, holder) && json_object_set(holder, "unfit", json_true()) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 int job_rank_holders(const JobView *view, json_t *job) {
         const char *volume = json_object_iter_key(json_object_iter(json_object_get(job, "volumes")));
         json_t *holders = json_object_get(job, "holders"), *holder;
@@ -94,7 +112,7 @@ int job_rank_holders(const JobView *view, json_t *job) {
                 if (json_object_set_new(holder, "unfit", json_boolean(unfit)) < 0)
                         return -ENOMEM;
         }
-        return 0;
+        return group.recover_after > 0 ? rank_ill_holders(view, holders) : 0;
 }
 
 /* What the job fails with if it has no holders. */
@@ -355,7 +373,7 @@ static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy)
         const RegistryMachine *holder = best ? registry_machine(view->registry, best->machine) : NULL;
         const RegistryVolume *volume = registry_volume(view->registry, name);
 
-        return registry_can_use_copies(holder) && !str_equals(holder->id, view->machine) && volume &&
+        return holder && registry_can_use_copies(holder) && !str_equals(holder->id, view->machine) && volume &&
                !str_equals(holder->id, volume->record.machine) && copy_rank(&best->manifest) > copy_rank(copy) &&
                copy_covers(&best->manifest, copy);
 }
