@@ -5,6 +5,8 @@
  */
 #include "illness.h"
 
+#include <assert.h>
+
 #include "fleet/illness/judge.h"
 #include "fleet/recovery/story.h"
 #include "fleet/registry/illness.h"
@@ -71,7 +73,10 @@ static Places find_places(const Stage *stage) {
 }
 
 static Machine *machine_with(const Stage *stage, Work work) {
-        return &stage->world->machines[find_places(stage).of[work]->index];
+        const Machine *place = find_places(stage).of[work];
+
+        assert(place);
+        return &stage->world->machines[place->index];
 }
 
 static void put_service(const Stage *stage, const char *name, const char *keys, const char *application) {

@@ -40,7 +40,7 @@ static int look(Agent *agent, const char *name, VolumeFinding *ret, Error *error
 bool agent_may_use_volume(Agent *agent, const char *name, bool started) {
         const RegistryVolume *volume = registry_volume(agent->registry, name);
         VolumeDisk *disk = agent->volumes.disk;
-        VolumeFinding found;
+        VolumeFinding found = {0};
 
         if (!disk || !volume || !volume_is_settled_on(&volume->record, registry_epoch(agent->registry), agent->machine))
                 return false;

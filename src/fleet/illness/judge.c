@@ -17,7 +17,6 @@
 #define HANGS_AFTER (15 * SEC)
 #define HANGS_UNCOUNTED (30 * SEC) /* without the kernel's figures, a busy disk looks the same */
 
-#define ENGINE_SUSPECTED (15 * SEC)
 #define ENGINE_SILENT_AFTER (30 * SEC) /* it may be restarting */
 #define ENGINE_FAILING_AFTER (10 * SEC)
 

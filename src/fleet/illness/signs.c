@@ -9,7 +9,6 @@
 enum { FULL_PARTS = 100, ROOM_PARTS = 20, FULL_FILES = 8, ROOM_FILES = 64 };
 
 #define STALL_MIN USEC_PER_SEC
-#define ENGINE_IS_DOWN (15 * USEC_PER_SEC)
 
 /* ---- disks ---- */
 
@@ -79,7 +78,7 @@ void signs_note_engine(Signs *signs, EngineAnswer answer, const Error *problem, 
                 return;
         if (answer != signs->engine)
                 signs->engine_since = now;
-        if (!signs->needs_engine && answer != ENGINE_WORKS && now >= signs->engine_since + ENGINE_IS_DOWN)
+        if (!signs->needs_engine && answer != ENGINE_WORKS && now >= signs->engine_since + ENGINE_SUSPECTED)
                 signs->last_had[ILLNESS_ENGINE_SILENT] = now; /* no verdict will say so */
         signs->engine = answer;
         signs->engine_problem = *problem;

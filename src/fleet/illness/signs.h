@@ -4,6 +4,8 @@
 
 enum { SIGN_STALLS = 3, SIGN_LOSSES = 3, SIGN_ROUNDS = 15 };
 
+#define ENGINE_SUSPECTED (15 * USEC_PER_SEC) /* after so long without an answer */
+
 typedef enum DiskFault {
         DISK_FAULT_NONE,
         DISK_FAULT_FULL,

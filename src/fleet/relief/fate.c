@@ -135,7 +135,8 @@ static const char *home_of(const Registry *registry, const CopyGroup *group) {
         return first ? first->record.machine : "";
 }
 
-IllnessSet fate_harms_to_group(const Registry *registry, const CopyGroup *group) {
+/* Those of its home's illnesses for which the group would leave. */
+static IllnessSet find_harms_to_group(const Registry *registry, const CopyGroup *group) {
         const char *home = home_of(registry, group);
         const Illness *illness = illness_of(registry, home);
         const Party party = survey(registry, &group->users, home);
@@ -229,7 +230,7 @@ static FateKind judge_with_data(const Registry *registry, const PictureUnit *uni
 
         if (!recovery_is_wanted(group) || !str_equals(home_of(registry, group), unit->target->id))
                 return FATE_UNHARMED;
-        fate->harms = fate_harms_to_group(registry, group);
+        fate->harms = find_harms_to_group(registry, group);
         if (!fate->harms)
                 return FATE_UNHARMED;
         if (!is_unreadable && is_being_moved(registry, group->volumes.items[0]))

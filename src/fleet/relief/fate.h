@@ -38,9 +38,6 @@ void fate_deinit(Fate *fate);
 /* Fills a zeroed fate for a unit that is placed, and not global. Borrows from the picture and the mirror. -ENOMEM. */
 int fate_judge(const Registry *registry, const Picture *picture, const PictureUnit *unit, Fate *ret);
 
-/* Those of its home's illnesses for which the group would leave. */
-IllnessSet fate_harms_to_group(const Registry *registry, const CopyGroup *group);
-
 /* The latest move of the volume that an illness has caused, whatever became of it. NULL: the store has none. */
 RegistryTransfer *fate_find_move(const Registry *registry, const char *volume);
 
