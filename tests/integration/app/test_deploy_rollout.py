@@ -222,12 +222,14 @@ def test_a_lost_machine_blocks_only_what_needs_it(three: Machines) -> None:
     here = {"x-faering": {"machines": ["m1", "m2"]}}
     services = {"cache": service(volumes=["/rows"], **{"x-faering": {"machines": ["m3"]}}), "strict": service(depends_on=["cache"], **here),
                 "web": service(environment={"COLOUR": "red"}, depends_on={"cache": {"condition": "service_started", "required": False}}, **here)}
-    files = service(volumes=["/files"], **{"x-faering": {"machines": ["m3"]}})
-    with Application(three, "lost", services) as app, Application(three, "halfway", {"files": files}) as halfway:
+    files = service(volumes=["files:/files"], **{"x-faering": {"machines": ["m3"]}})
+    with Application(three, "lost", services) as app, Application(three, "halfway", {"files": files}, volumes={"files": {}}) as halfway:
         app.deploy()
         halfway.deploy()
-        files["environment"] = {"NEW": "yes"}
+        gate = "/var/lib/faering/containers/volumes/halfway_files/_data/open"  # without it, the deploy could end before the signal
+        files.update(environment={"NEW": "yes"}, healthcheck={**QUICK_CHECK, "test": ["CMD", "test", "-e", "/files/open"]})
         kill_at(three, halfway.command(), "files replacing", "INT").communicate()
+        three.sh("m3", f"touch {gate}; sync {gate} $(dirname {gate})")
         three.pull_plug("m3")
         try:
             wait_for("the loss is noticed", lambda: "away" in three.sh("m1", "faering volume list"), seconds=90)
