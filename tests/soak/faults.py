@@ -31,7 +31,7 @@ class Faults:
     def __init__(self, cluster: Cluster, journal: Journal, clients: Clients, daemons: Daemons):
         self.cluster, self.journal, self.clients, self.daemons = cluster, journal, clients, daemons
         self.tables = itertools.count()
-        self.cured = 0.0  # when the last illness has ended
+        self.cured = 0.0  # when the last illness has ended during which visits failed
         self.kills: dict[tuple[str, str], list[float]] = {}  # the times, for each machine and each program that is no daemon
 
     def hold(self, kind: str, name: str, seconds: float, what: str) -> None:
@@ -80,7 +80,8 @@ class Faults:
             if f"ill {name}" not in self.clients.ask_status(self.clients.well_machines()[0]).problems:
                 self.journal.violate(Promise.RED, f"status does not call {name} ill during {what}")
             self.journal.end_fault(what)
-        self.cured = time.time()
+        if any(visit.failure and visit.ended > begun for visit in list(self.clients.visits)):
+            self.cured = time.time()
         self.clients.avoided[name] -= 1
         self.journal.note(f"healed: {what} on {name}")
 

@@ -235,7 +235,6 @@ def test_commands_do_not_wait_for_an_engine_that_hangs(ward: Ward) -> None:
     assert plain.home() == "m2" and plain.rows() == ["copied", "synced"]
 
 
-@pytest.mark.variant
 def test_nothing_leaves_a_machine_that_only_reports(ward: Ward) -> None:
     ward.host("m2").sh("echo FLEET_ILLNESS=report >>/etc/faering/fleet.env; systemctl restart faering-fleet")
     guarded = Diary(ward, "guarded", GUARDED, "m2")
