@@ -94,6 +94,7 @@ static void locate(DiskPlace *place) {
                 strrchr(folder, '/')[1] = '\0';
         place->device = status.st_dev;
         place->block = major(status.st_dev) != 0 ? status.st_dev : path_find_block_device(folder);
+        place->is_archive = !place->is_vital && path_is_mounted_read_only(folder);
         place->folder = take_ptr(folder);
 }
 
@@ -171,6 +172,13 @@ static void keep_earlier_places(DiskWatch *watch, DiskPlaces *fresh) {
         }
 }
 
+/* A place that has been mounted for writing does not become an archive. */
+static bool is_archive(const DiskWatch *watch, const DiskPlace *place) {
+        const DiskPlace *earlier = place->is_archive ? find_place(&watch->places, place->name) : NULL;
+
+        return place->is_archive && (!earlier || earlier->is_archive || earlier->device != place->device);
+}
+
 /* A disk is probed at its first place. Faering's own directories come before the volumes. */
 static void add_to_disk(DiskWatch *watch, const DiskPlace *place) {
         WatchedDisk *disk = find_disk(watch, place->device);
@@ -195,6 +203,8 @@ static void take_survey(DiskWatch *watch) {
 
         watch->survey->places = (DiskPlaces){0};
         watch->survey = probe_job_release(&watch->survey->job);
+        for (size_t i = 0; i < fresh.length; i++)
+                fresh.items[i].is_archive = is_archive(watch, &fresh.items[i]);
         keep_earlier_places(watch, &fresh);
         disk_places_deinit(&watch->places);
         watch->places = fresh;
@@ -204,7 +214,7 @@ static void take_survey(DiskWatch *watch) {
                 disk->sample.has_shelf = disk->is_vital = false;
         }
         for (size_t i = 0; i < fresh.length; i++)
-                if (fresh.items[i].folder)
+                if (fresh.items[i].folder && !fresh.items[i].is_archive)
                         add_to_disk(watch, &fresh.items[i]);
         for (size_t i = watch->n_disks; i > 0; i--)
                 if (!watch->disks[i - 1].folder)

@@ -13,6 +13,7 @@ typedef struct DiskPlace {
         char *folder; /* the path without links, or the directory of a file; NULL: there is nothing to probe */
         uint64_t device, block;
         bool has_failed; /* it could not be looked at, so `device` stands only for this place */
+        bool is_archive; /* it is not vital, and somebody has mounted it read-only; it is not probed */
 } DiskPlace;
 
 typedef struct DiskPlaces {

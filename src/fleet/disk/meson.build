@@ -11,4 +11,4 @@ fleet_disk_dependencies = [fleet_unit_dep, fleet_volume_dep, fleet_illness_dep, 
 libfleet_disk = static_library('fleet-disk', fleet_disk_sources, dependencies: fleet_disk_dependencies)
 fleet_disk_dep = declare_dependency(link_with: libfleet_disk, dependencies: fleet_disk_dependencies)
 
-unit_tests += [{'folder': 'fleet/disk', 'dependencies': [fleet_disk_dep], 'names': ['bounded-call', 'disk-room']}]
+unit_tests += [{'folder': 'fleet/disk', 'dependencies': [fleet_disk_dep], 'names': ['bounded-call', 'disk-room', 'disk-watch']}]

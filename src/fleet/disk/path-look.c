@@ -9,11 +9,13 @@
 
 #include "fleet/disk/bounded-call.h"
 #include "fleet/unit/volume-name.h"
+#include "os/file.h"
 #include "os/folder.h"
 
 #define MOUNTS "/proc/self/mounts"
 
 enum { EMPTY_FOLDERS_MAX = 32, MOUNT_LINE_MAX = 4096, MOUNT_SOURCE_MAX = 256 };
+enum { MOUNT_TABLE_MAX = 16 << 20, MOUNT_FLAGS_FIELD = 6 };
 
 /* Appends the subdirectories. 1: there is something else, or there are too many. */
 static int list_folders(const char *path, StringList *folders, Error *error) {
@@ -97,6 +99,28 @@ uint64_t path_find_block_device(const char *path) {
         if (!str_starts_with(mount.source, "/dev/") || stat(mount.source, &status) < 0 || !S_ISBLK(status.st_mode))
                 return 0;
         return status.st_rdev;
+}
+
+/* Only this table keeps the flags of the mount, in its sixth field, apart from those of the file system. */
+bool path_is_mounted_read_only(const char *path) {
+        _cleanup_buffer_ Buffer table = BUFFER_INIT;
+        struct statx status;
+        uint64_t id;
+        Slice line, field;
+
+        if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &status) < 0 || !(status.stx_mask & STATX_MNT_ID))
+                return false;
+        if (file_read("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0)
+                return false;
+        for (Slice rest = buffer_slice(&table); rest.data && slice_split(&rest, '\n', &line);) {
+                if (!slice_split(&line, ' ', &field) || str_parse_u64(field, UINT64_MAX, &id) < 0 ||
+                    id != status.stx_mnt_id)
+                        continue;
+                for (int number = 2; number <= MOUNT_FLAGS_FIELD && line.data; number++)
+                        (void)slice_split(&line, ' ', &field);
+                return slice_find_word(field, ',', slice_from("ro")) >= 0;
+        }
+        return false;
 }
 
 static void note_share(const Mount *mount, PathFinding *found) {

@@ -15,6 +15,9 @@ bool path_may_hang(const char *path);
 /* The block device that the table of mounts names for the path, as for Btrfs; 0: none. */
 uint64_t path_find_block_device(const char *path);
 
+/* Whether somebody has mounted it so. A file system that the kernel has made read-only after an error does not count. */
+bool path_is_mounted_read_only(const char *path);
+
 /* Returns within a moment in any case: see bounded-call.h. */
 PathFinding path_look(const char *path);
 
