@@ -111,7 +111,17 @@ static void copy_is_overdue(Stage *stage) {
         expect_no_recovery(stage, 2 * stage->due);
 }
 
-/* The worker claims the newest copy of all. */
+static void repeat_reports_on_images(World *world, const Machine *worker) {
+        map_foreach (registry_jobs(world->seen), entry) {
+                const RegistryNote *note = entry->value;
+
+                if (str_starts_with(note->name, REGISTRY_JOB_IMAGES ":"))
+                        (void)registry_put_note(world->seen, worker->id, REGISTRY_JOBS, note->name, note->json, NULL,
+                                                NULL);
+        }
+}
+
+/* The worker claims the newest copy of all, and that it has the images. */
 static void worker_makes_a_copy_up(Stage *stage) {
         World *world = stage->world;
         Machine *worker = &world->machines[world->plan.machines - 1];
@@ -125,6 +135,7 @@ static void worker_makes_a_copy_up(Stage *stage) {
         (void)json_object_set_new(manifest, "at", json_integer(world_wall(world) / 1000 + 1000));
         (void)registry_put_note(world->seen, worker->id, REGISTRY_COPIES, json_text(manifest, "id"), manifest, NULL,
                                 NULL);
+        repeat_reports_on_images(world, worker);
         expect_elsewhere(stage, stage->due + 2 * TIME_TO_START);
 }
 
