@@ -1,4 +1,4 @@
-/* Says which directories matter on this machine, asks its container engine, and notices when the loop has overslept. */
+/* Says which directories matter on this machine, asks its container engine, and brings the other probes together. */
 #include "fleet/agent/local/local-probes.h"
 
 #include <errno.h>
@@ -168,13 +168,12 @@ static EchoRound sample_echo(Probes *base, const EchoPeers *peers, Usec now) {
         return local_echo_tick(&local_of(base)->echo, peers, now);
 }
 
-/* Between two ticks the loop sleeps for at most one. Whatever it has slept beyond that, the machine has not woken it. */
 static Usec sample_stall(Probes *base) {
         LocalProbes *probes = local_of(base);
-        const Usec before = probes->idle;
 
-        probes->idle = uv_metrics_idle_time(probes->loop) / 1000 + 1;
-        return before > 0 && probes->idle > before + PROBE_TICK ? probes->idle - before - PROBE_TICK : 0;
+        if (!probes->stalls)
+                probes->stalls = stall_watch_new();
+        return probes->stalls ? stall_watch_take(probes->stalls) : 0;
 }
 
 static void spare_shelf(_unused_ Probes *base, bool hangs) {
@@ -202,7 +201,6 @@ void local_probes_init(LocalProbes *probes, uv_loop_t *loop, const LocalVolumes 
                                 .note_store_disk = note_store_disk,
                                 .userdata = userdata};
         local_echo_init(&probes->echo);
-        (void)uv_loop_configure(loop, UV_METRICS_IDLE_TIME);
 }
 
 void local_probes_close(LocalProbes *probes) {
@@ -213,5 +211,6 @@ void local_probes_close(LocalProbes *probes) {
         disk_watch_deinit(&probes->watch);
         string_list_deinit(&probes->store_folders);
         local_echo_deinit(&probes->echo);
+        probes->stalls = stall_watch_free(probes->stalls);
         probes->loop = NULL;
 }

@@ -1,6 +1,7 @@
 #pragma once
 /* The seam of fleet/illness/probes.h on this machine. */
 #include "fleet/agent/local/local-echo.h"
+#include "fleet/agent/local/local-stalls.h"
 #include "fleet/disk/disk-watch.h"
 #include "fleet/disk/volume-disk.h"
 #include "net/http-client.h"
@@ -29,7 +30,7 @@ typedef struct LocalProbes {
         bool engine_hangs; /* it has let the last question time out, and has not answered since */
 
         LocalEcho echo;
-        Usec idle; /* that the loop had slept in all at the last tick; 0: there was none */
+        StallWatch *stalls; /* NULL before the first tick */
 } LocalProbes;
 
 /* Borrows all. */

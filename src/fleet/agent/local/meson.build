@@ -9,6 +9,7 @@ fleet_agent_local_sources = files(
   'local-network.c',
   'local-probes.c',
   'local-services.c',
+  'local-stalls.c',
 )
 fleet_agent_local_dependencies = [fleet_agent_dep, engine_files_dep]
 libfleet_agent_local = static_library('fleet-agent-local', fleet_agent_local_sources, dependencies: fleet_agent_local_dependencies)
