@@ -15,6 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         EntranceAddress address;
         int depth = 0;
 
+        assert(address_priority_find_best_router((Slice){(const char *)bytes, length}) <= UINT8_MAX);
         json_decref(entrance_address_summarize(all, json_object_get(all, "machines"), json_object_get(all, "reports")));
         if (!entrance_address_read(json_array_get(json_object_get(all, "list"), 0), &address) ||
             keepalived_add(&site, &address, site.link, &file, NULL) < 0)

@@ -10,7 +10,7 @@
 #include "net/address.h"
 #include "os/unix-socket.h"
 
-enum { PROTOCOL_VRRP = 112, PACKETS_MAX = 1024, SILENCE_SECONDS = 10 };
+enum { PROTOCOL_VRRP = 112, PACKETS_MAX = 1024, PACKET_HEAD = 64, SILENCE_SECONDS = 10 };
 
 static void close_socket(int *fd) {
         cleanup_close(fd);
@@ -54,20 +54,42 @@ static int open_vrrp(const KeepalivedSite *site) {
         return take_fd(fd);
 }
 
-/* Only a packet's sender counts; its content is not read. */
+/* With IPv4, a raw socket also gets the IP header. */
+static void note_holder(AddressProbes *probes, Slice packet, int family, Usec now) {
+        const size_t header = family == AF_INET && packet.length > 0 ? (size_t)(packet.data[0] & 0xf) * 4 : 0;
+        unsigned router;
+
+        if (packet.length < header)
+                return;
+        router = address_priority_find_best_router((Slice){packet.data + header, packet.length - header});
+        if (router > ADDRESS_PROBE_ROUTER && router <= ADDRESS_PROBE_ROUTER + ADDRESSES_MAX)
+                probes->well_held[router - ADDRESS_PROBE_ROUTER - 1] = now;
+}
+
+bool address_probes_know_holder(const AddressProbes *probes, const EntranceAddress *address, Usec now) {
+        const Usec heard = probes->well_held[address->router - ADDRESS_PROBE_ROUTER - 1];
+
+        return heard > 0 && now <= heard + SILENCE_SECONDS * USEC_PER_SEC;
+}
+
 static void hear(AddressProbes *probes, const json_t *peers, Usec now) {
         for (unsigned i = 0; i < PACKETS_MAX; i++) {
                 struct sockaddr_storage from = {0};
-                char text[INET6_ADDRSTRLEN] = "", byte;
+                char text[INET6_ADDRSTRLEN] = "", head[PACKET_HEAD];
+                const ssize_t length = recvfrom(probes->vrrp, head, sizeof(head), 0, (struct sockaddr *)&from,
+                                                &(socklen_t){sizeof(from)});
                 const json_t *peer;
                 const char *id;
 
-                if (recvfrom(probes->vrrp, &byte, 1, 0, (struct sockaddr *)&from, &(socklen_t){sizeof(from)}) < 0)
+                if (length < 0)
                         return;
                 (void)uv_ip_name((struct sockaddr *)&from, text, sizeof(text));
-                json_object_foreach ((json_t *)peers, id, peer)
-                        if (str_equals(json_as_text(peer), text))
-                                (void)json_object_set_new(probes->heard, id, json_integer((json_int_t)now));
+                json_object_foreach ((json_t *)peers, id, peer) {
+                        if (!str_equals(json_as_text(peer), text))
+                                continue;
+                        (void)json_object_set_new(probes->heard, id, json_integer((json_int_t)now));
+                        note_holder(probes, (Slice){head, (size_t)length}, from.ss_family, now);
+                }
         }
 }
 

@@ -196,6 +196,14 @@ static int check(const Slot *slot, const KeepalivedSite *site, Error *error) {
         return 0;
 }
 
+static AddressHealth find_health(const Slot *slot, Usec now) {
+        const AddressService *service = slot->service;
+
+        if (!service->config->is_ill(service->config->userdata))
+                return ADDRESS_WELL;
+        return address_probes_know_holder(&service->probes, &slot->address, now) ? ADDRESS_RELIEVED : ADDRESS_ILL;
+}
+
 /* Adds the address to keepalived's file, and writes its weight. False: the machine does not compete for it. */
 static bool compete(Slot *slot, const KeepalivedSite *site, Usec now, Buffer *file) {
         const AddressService *service = slot->service;
@@ -208,8 +216,7 @@ static bool compete(Slot *slot, const KeepalivedSite *site, Usec now, Buffer *fi
                 TEXT_COPY(slot->problem.text, "its HAProxy does not answer");
         (void)snprintf(weight, sizeof(weight), "%d\n",
                        address_priority_weight(&slot->priority, service->silent_ticks < PATIENT_TICKS,
-                                               service->lonely_ticks < PATIENT_TICKS,
-                                               service->config->is_ill(service->config->userdata), now));
+                                               service->lonely_ticks < PATIENT_TICKS, find_health(slot, now), now));
         return keep_file(path_of(slot, "").text, weight, &slot->problem) >= 0 &&
                keepalived_add(site, &slot->address, *slot->place.link ? slot->place.link : site->link, file,
                               &slot->problem) >= 0;

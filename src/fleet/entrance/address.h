@@ -44,6 +44,8 @@ AddressPlace address_locate(const struct ifaddrs *all, const char *address);
 typedef struct AddressProbes {
         int haproxy, vrrp; /* sockets; -1: not open */
         json_t *heard;     /* when a packet of VRRP last came from each peer, by its ID */
+        Usec well_held
+                [ADDRESSES_MAX]; /* when a peer in the best state last advertised each address, by its router number */
 } AddressProbes;
 
 void address_probes_reset(AddressProbes *probes);
@@ -53,6 +55,9 @@ void address_probes_forget_vrrp(AddressProbes *probes);
 
 /* Whether HAProxy's worker has answered. */
 bool address_probe_haproxy(AddressProbes *probes);
+
+/* Whether a peer in the best state has advertised the address lately. */
+bool address_probes_know_holder(const AddressProbes *probes, const EntranceAddress *address, Usec now);
 
 /* Returns a new array with the IDs of the peers from which nothing has come lately. */
 json_t *address_probe_vrrp(AddressProbes *probes, const KeepalivedSite *site, Usec now);

@@ -47,10 +47,22 @@ void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, U
                 priority->yields_until = now + YIELD_SECONDS * USEC_PER_SEC;
 }
 
-int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, bool is_ill,
-                            Usec now) {
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority,
+                            AddressHealth health, Usec now) {
         if (!entrance_answers)
                 return ADDRESS_PRIORITY_UNFIT;
+        /* A machine that loses packets misses three advertisements in a row now and then, and would take the address back. */
+        if (has_majority && health == ADDRESS_RELIEVED && !priority->holds)
+                return ADDRESS_PRIORITY_UNFIT;
         return (has_majority ? WEIGHT_MAJORITY : 0) + (now >= priority->yields_until ? WEIGHT_CAN_CLAIM : 0) -
-               (is_ill && has_majority ? WEIGHT_ILL : 0);
+               (health != ADDRESS_WELL && has_majority ? WEIGHT_ILL : 0);
+}
+
+unsigned address_priority_find_best_router(Slice packet) {
+        enum { AT_ROUTER = 1, AT_PRIORITY = 2 }; /* RFC 5798, 5.1 */
+        const unsigned best = ADDRESS_PRIORITY_BASE + ADDRESS_PRIORITY_PULSE + WEIGHT_MAJORITY + WEIGHT_CAN_CLAIM;
+
+        if (packet.length <= AT_PRIORITY || (uint8_t)packet.data[AT_PRIORITY] < best)
+                return 0;
+        return (uint8_t)packet.data[AT_ROUTER];
 }

@@ -57,7 +57,17 @@ typedef struct AddressPriority {
         Usec yields_until; /* so long it lets other machines try their claims */
 } AddressPriority;
 
-enum { ADDRESS_PRIORITY_UNFIT = -254 }; /* the weight with which keepalived gives an address up */
+enum {
+        ADDRESS_PRIORITY_BASE = 10,
+        ADDRESS_PRIORITY_PULSE = 120,  /* keepalived adds it while fleet runs */
+        ADDRESS_PRIORITY_UNFIT = -254, /* the weight with which keepalived gives an address up */
+};
+
+typedef enum AddressHealth {
+        ADDRESS_WELL,
+        ADDRESS_ILL,
+        ADDRESS_RELIEVED, /* it is ill, and has lately heard that a machine in the best state holds the address */
+} AddressHealth;
 
 /* `is_disputed`: another machine may have claimed the address since the last call. */
 void address_priority_observe(AddressPriority *priority, bool holds, bool is_disputed, Usec now);
@@ -66,8 +76,11 @@ void address_priority_begin_claim(AddressPriority *priority);
 void address_priority_end_claim(AddressPriority *priority, bool has_succeeded, Usec now);
 
 /* What the machine adds to its priority. Equal machines get equal weights, so none takes the address from another. */
-int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority, bool is_ill,
-                            Usec now);
+int address_priority_weight(const AddressPriority *priority, bool entrance_answers, bool has_majority,
+                            AddressHealth health, Usec now);
+
+/* Takes a packet of VRRP without its IP header. Returns its router number if its sender is in the best state, or else 0. */
+unsigned address_priority_find_best_router(Slice packet);
 
 /* ---- keepalived.c ---- */
 

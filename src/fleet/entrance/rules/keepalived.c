@@ -34,9 +34,9 @@ static void write_common(const KeepalivedSite *site, Buffer *to) {
                             "  script \"%s -c 'exec rm %s/" KEEPALIVED_PULSE " 2>/dev/null'\"\n"
                             "  interval 2\n"
                             "  fall 3\n"
-                            "  weight 120\n"
+                            "  weight %d\n"
                             "}\n",
-                            site->shell, site->folder);
+                            site->shell, site->folder, ADDRESS_PRIORITY_PULSE);
 }
 
 static void write_peers(const KeepalivedSite *site, Buffer *to) {
@@ -85,11 +85,12 @@ int keepalived_add(const KeepalivedSite *site, const EntranceAddress *address, c
                             "vrrp_instance %s {\n"
                             "  interface %s\n"
                             "  virtual_router_id %u\n"
-                            "  priority 10\n"
+                            "  priority %d\n"
                             "  track_script {\n    fleet\n  }\n"
                             "  track_file {\n    %s\n  }\n"
                             "  notify_master_rx_lower_pri \"%s -c ': >%s/%s" KEEPALIVED_RIVAL "'\"\n",
-                            name, site->link, address->router, name, site->shell, site->folder, name);
+                            name, site->link, address->router, ADDRESS_PRIORITY_BASE, name, site->shell, site->folder,
+                            name);
         write_peers(site, to);
         write_address(site, address, link, to);
         return buffer_append_string(to, "}\n");

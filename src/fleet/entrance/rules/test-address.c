@@ -80,20 +80,40 @@ static void test_a_dispute_during_a_claim_asks_for_another(void **state) {
 
 static void test_only_a_machine_that_has_never_claimed_yields(void **state) {
         AddressPriority priority = {0};
-        const int best = address_priority_weight(&priority, true, true, false, 0),
-                  lonely = address_priority_weight(&priority, true, false, false, 0);
+        const int best = address_priority_weight(&priority, true, true, ADDRESS_WELL, 0),
+                  lonely = address_priority_weight(&priority, true, false, ADDRESS_WELL, 0);
         Usec now;
 
         (void)state;
         address_priority_observe(&priority, true, false, 0);
         now = claim(&priority, 3, false, 0);
-        assert_in_range(address_priority_weight(&priority, true, true, false, now), lonely + 1, best - 1);
+        assert_in_range(address_priority_weight(&priority, true, true, ADDRESS_WELL, now), lonely + 1, best - 1);
         now = claim(&priority, 1, true, now);
         address_priority_observe(&priority, true, true, now);
         now = claim(&priority, 70, false, now);
-        assert_int_equal(address_priority_weight(&priority, true, true, false, now), best);
-        assert_in_range(address_priority_weight(&priority, true, true, true, now), lonely + 1, best - 1);
-        assert_int_equal(address_priority_weight(&priority, false, true, false, now), ADDRESS_PRIORITY_UNFIT);
+        assert_int_equal(address_priority_weight(&priority, true, true, ADDRESS_WELL, now), best);
+        assert_in_range(address_priority_weight(&priority, true, true, ADDRESS_ILL, now), lonely + 1, best - 1);
+        assert_int_equal(address_priority_weight(&priority, false, true, ADDRESS_WELL, now), ADDRESS_PRIORITY_UNFIT);
+}
+
+static void test_an_ill_machine_stands_aside_only_for_a_holder_in_the_best_state(void **state) {
+        AddressPriority priority = {0};
+        const int fixed = ADDRESS_PRIORITY_BASE + ADDRESS_PRIORITY_PULSE;
+        const int ill = address_priority_weight(&priority, true, true, ADDRESS_ILL, 0);
+        char packet[] = {0x31, (char)201,
+                         (char)(fixed + address_priority_weight(&priority, true, true, ADDRESS_WELL, 0))};
+
+        (void)state;
+        assert_int_equal(address_priority_find_best_router((Slice){packet, sizeof(packet)}), 201);
+        assert_int_equal(address_priority_find_best_router((Slice){packet, sizeof(packet) - 1}), 0);
+        packet[2] = (char)(fixed + ill);
+        assert_int_equal(address_priority_find_best_router((Slice){packet, sizeof(packet)}), 0);
+
+        assert_int_equal(address_priority_weight(&priority, true, true, ADDRESS_RELIEVED, 0), ADDRESS_PRIORITY_UNFIT);
+        assert_int_equal(address_priority_weight(&priority, true, false, ADDRESS_RELIEVED, 0),
+                         address_priority_weight(&priority, true, false, ADDRESS_WELL, 0));
+        address_priority_observe(&priority, true, false, 0);
+        assert_int_equal(address_priority_weight(&priority, true, true, ADDRESS_RELIEVED, 0), ill);
 }
 
 static void test_foreign_text_stays_out_of_the_file(void **state) {
@@ -132,6 +152,7 @@ int main(void) {
                 cmocka_unit_test(test_an_address_in_use_keeps_its_script),
                 cmocka_unit_test(test_a_dispute_during_a_claim_asks_for_another),
                 cmocka_unit_test(test_only_a_machine_that_has_never_claimed_yields),
+                cmocka_unit_test(test_an_ill_machine_stands_aside_only_for_a_holder_in_the_best_state),
                 cmocka_unit_test(test_foreign_text_stays_out_of_the_file),
                 cmocka_unit_test(test_stale_reports_do_not_count),
         };
