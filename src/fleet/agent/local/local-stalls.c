@@ -5,7 +5,7 @@
 #include "fleet/agent/local/local-stalls.h"
 
 #include <stdlib.h>
-#include <time.h>
+#include <unistd.h>
 
 #include "fleet/disk/disk-probe.h"
 
@@ -25,10 +25,8 @@ static void beat(StallWatch *watch) {
 }
 
 static void run(ProbeJob *job) {
-        const struct timespec tick = {.tv_sec = PROBE_TICK / USEC_PER_SEC};
-
         while (atomic_load(&job->references) > 1) {
-                (void)nanosleep(&tick, NULL);
+                (void)usleep(PROBE_TICK);
                 beat(container_of(job, StallWatch, job));
         }
 }
