@@ -168,9 +168,10 @@ int sender_open_source(Sender *sender, Error *error) {
 /*
  * rsync's status is the same for a file that it cannot read and for one that the holder cannot write, so only reading
  * tells. That takes long for a large volume, and is left out when the holder or the connection has given the reason.
+ * A file that no pass could send looks like one that keeps changing, and may make the pause seem too short.
  */
 int sender_blame_source(Sender *sender, int r, Error *error) {
-        if (!unreadable_may_explain(r))
+        if (!unreadable_may_explain(r) && !(r == -ETIMEDOUT && sender->has_missed_files))
                 return r;
         job_tell(json_pack("{ss}", "doing", "checks whether the files can be read"));
         for (size_t i = 0; i < sender->roots.length; i++) {

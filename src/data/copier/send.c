@@ -55,6 +55,7 @@ static int run_rsync(Sender *sender, RsyncPass *pass, Error *error) {
         r = request ? rsync_send(sender->job, sender->holder, request, pass, error) : job_out_of_memory(error);
         if (pass->clones) /* nothing watches their disks from here on */
                 clones_deinit(pass->clones);
+        sender->has_missed_files |= r == RSYNC_PARTIAL;
         if (r == RSYNC_PARTIAL)
                 return sender_blame_holder(sender, r, error);
         if (r != JOB_TEMPORARY || pass->deadline)

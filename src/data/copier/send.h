@@ -20,6 +20,7 @@ typedef struct Sender {
         uint64_t cost[2];  /* nanoseconds for a kilobyte, by differences and with whole files; 0: not measured */
         uint64_t measured; /* bytes of the pass that was timed last */
         Snapshot snapshot;
+        bool has_missed_files; /* a pass could not send some */
 } Sender;
 
 static inline bool sender_makes_copy(const Sender *sender) {

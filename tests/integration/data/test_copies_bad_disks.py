@@ -62,6 +62,8 @@ class Volume:
         """The device ends before the last blocks of a large file. All else can be read."""
         (self.files / "large").write_bytes(os.urandom(100 * MB))
         run("sync", "--file-system", self.files)
+        run("fallocate", "--collapse-range", "--length", str(84 * MB), self.files / "large")  # only its end must lie far out
+        run("sync", "--file-system", self.files)
         with open(self.files / "large", "rb") as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         last = max(int(line.split(":")[2].split("..")[1]) for line in run("filefrag", "-e", self.files / "large").splitlines() if ".." in line)
@@ -116,6 +118,12 @@ def test_contents_that_cannot_be_read_are_told(volume: Volume, words: str):
         volume.lose_contents()
         assert volume.fail(words.format(volume.path)) == {
             "problem": f"cannot read {volume.path}/large: Input/output error", "temporary": False, "unreadable": True}
+
+
+def test_an_unreadable_file_is_not_blamed_on_a_short_pause(site: Site, volume: Volume):
+    with site.unit(volume.name, f"Volume={volume.path}", "CopyPause=100ms"):
+        volume.lose_contents()
+        assert volume.fail(f"copy {volume.path}")["problem"] == f"cannot read {volume.path}/large: Input/output error"
 
 
 def test_a_disk_that_fails_as_the_job_begins_is_told(site: Site, volume: Volume):
