@@ -50,9 +50,9 @@ def test_a_full_disk_is_the_only_problem_and_the_store_goes_on(web: Application)
         in_container(machines, ": >dev/shm/checks")
         wait_for("its checks go on", lambda: int(in_container(machines, "wc -l <dev/shm/checks")) >= 10)
         machines.sh("m1", "value=$(head -c 100000 /dev/zero | tr '\\0' v); for n in $(seq 40); do faering store set /big $value >/dev/null; done")
-        wait_for("status says so", lambda: problems(machines) == ["disk-full m1"])
+        wait_for("status says so", lambda: problems(machines) == ["ill m1", "disk-full m1"])
         in_container(machines, "touch dev/shm/sick")
-        wait_for("a real sickness is seen", lambda: problems(machines) == ["disk-full m1", "unhealthy shop-web@1.service"])
+        wait_for("a real sickness is seen", lambda: problems(machines) == ["ill m1", "disk-full m1", "unhealthy shop-web@1.service"])
         in_container(machines, "rm dev/shm/sick")
         assert daemons(machines) == before
     finally:
