@@ -11,8 +11,9 @@ from clients import Flush
 from cluster_kinds import KINDS
 from clusters import NotYet
 from driver import Soak
-from hosts import needs_hosts
+from hosts import SWITCH_ADDRESS, needs_hosts
 from journal import Promise
+from receivers import receiving
 from records import Announcement, Receipt, Records
 from soak_runs import passes
 from steps import CHANGES, CHECK, FAULTS, TRANSFERS, Dice, parse_script, step_text
@@ -54,6 +55,21 @@ def test_a_pulled_plug_loses_what_was_not_synced_and_a_shutdown_does_not(kind, t
         cluster.shut_down("m2")
         cluster.power_on("m2", new_disk=False)
         assert cluster.ask("m2", "cat /etc/note /var/note").split() == ["synced", "unsynced"] * 2
+
+
+@needs_hosts
+def test_a_failed_system_disk_makes_one_message(tmp_path):
+    """The voter on that disk has lost its store, and must not call that a lost majority."""
+    with KINDS["hosts"](tmp_path, 3) as cluster:
+        first = cluster.machines.hosts["m1"]
+        with receiving(first.hosts.network, SWITCH_ADDRESS) as receiver:
+            first.sh(f"echo {receiver.url()} | faering notify add --after 10s; faering notify test")
+            wait_until("the status is green", lambda: first.run("faering", "status", "--check").returncode == 0)
+            time.sleep(5)  # in which the other voters read the receiver
+            cluster.disks["m2"].lose_power()
+            receiver.wait("problems", "ill", "m2")
+            time.sleep(15)  # in which no second message may come
+            assert [one["title"].partition("] ")[2] for one in receiver.messages()] == ["Test", "The disk of m2 has failed"]
 
 
 # ---- planted violations ----

@@ -481,7 +481,8 @@ bool facts_is_own_illness_known(void) {
 
         if (fleet_client_init(&fleet) < 0)
                 return false;
-        if (fleet_client_connect(&fleet, &error) < 0) /* a context would be read from the disk that has failed */
+        /* The socket needs neither a context nor certificates, which would be read from the disk that has failed. */
+        if (url_parse(FLEET_ENDPOINT_DEFAULT, 0, &fleet.endpoint, &error) < 0)
                 return false;
         if (fleet_client_get(&fleet, "/faering/v1/overview", NULL, GLANCE_TIMEOUT, &answer, &error) < 0)
                 return false;
