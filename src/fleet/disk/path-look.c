@@ -6,6 +6,7 @@
 #include <mntent.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include "fleet/disk/bounded-call.h"
 #include "fleet/unit/volume-name.h"
@@ -104,10 +105,13 @@ uint64_t path_find_block_device(const char *path) {
 /* Only this table keeps the flags of the mount, in its sixth field, apart from those of the file system. */
 bool path_is_mounted_read_only(const char *path) {
         _cleanup_buffer_ Buffer table = BUFFER_INIT;
+        struct statvfs flags;
         struct statx status;
         uint64_t id;
         Slice line, field;
 
+        if (statvfs(path, &flags) == 0 && !(flags.f_flag & ST_RDONLY)) /* that spares most volumes the table */
+                return false;
         if (statx(AT_FDCWD, path, 0, STATX_MNT_ID, &status) < 0 || !(status.stx_mask & STATX_MNT_ID))
                 return false;
         if (file_read("/proc/self/mountinfo", MOUNT_TABLE_MAX, &table, NULL) < 0)
