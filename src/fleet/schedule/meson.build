@@ -15,6 +15,7 @@ fleet_schedule_sources = files(
   'plan.c',
   'replaces.c',
   'roles.c',
+  'same-data.c',
   'schedule.c',
         'teams.c',
 )

@@ -530,6 +530,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
         picture->with_paths -= unit->requirements->paths.length > 0;
         picture->with_guards -= unit->requirements->copying.recover_after > 0;
         picture->with_routes -= unit_new_form(unit->requirements) != NULL;
+        picture->with_same_data -= unit->requirements->same_data.length > 0;
         picture->with_passthrough -= unit_networking_passes_through(&unit->requirements->networking);
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
@@ -556,6 +557,7 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
         picture->with_paths += unit->requirements->paths.length > 0;
         picture->with_guards += unit->requirements->copying.recover_after > 0;
         picture->with_routes += unit_new_form(unit->requirements) != NULL;
+        picture->with_same_data += unit->requirements->same_data.length > 0;
         picture->with_passthrough += unit_networking_passes_through(&unit->requirements->networking);
         if (picture_join_team(picture, unit) < 0)
                 return -ENOMEM;

@@ -33,6 +33,7 @@ enum {
         APPLICATIONS_PASSTHROUGH = 8, /* that word in Publish= */
         APPLICATIONS_QUESTIONS = 8,   /* its entrance says when a withdrawn instance has no requests */
         APPLICATIONS_ILLNESS = 8,     /* it judges its own health, and its engine relieves ill machines */
+        APPLICATIONS_SAME_DATA = 8,   /* SameData=, StatusRole=, and transfers with parts */
         APPLICATIONS_NEWEST = APPLICATIONS_PASSTHROUGH,
 };
 
@@ -205,6 +206,7 @@ typedef struct Picture {
         size_t with_guards;       /* units with RecoverAfter= */
         size_t with_routes;       /* units for which unit_new_form() names something */
         size_t with_passthrough;  /* those of them that have that word in Publish= */
+        size_t with_same_data;    /* units with SameData= */
         uint64_t version;        /* counts the changes */
         uint64_t passes;         /* of the planner */
         Map pattern_by_text;

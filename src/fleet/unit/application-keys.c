@@ -120,6 +120,10 @@ static int read_store(const char *line, UnitRequirements *to, Error *error) {
         return read_switch(line, &to->uses_store, error);
 }
 
+static int read_same_data(const char *line, UnitRequirements *to, Error *error) {
+        return read_switch(line, &to->has_same_data, error);
+}
+
 int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error) {
         static const struct {
                 Usec min, max;
@@ -191,6 +195,10 @@ static int read_role(const char *line, UnitRequirements *to, Error *error) {
         return unit_networking_add_role(&to->networking, line, error);
 }
 
+static int read_status_role(const char *word, UnitRequirements *to, Error *error) {
+        return unit_networking_add_status_role(&to->networking, word, error);
+}
+
 typedef struct ApplicationKey {
         const char *name;
         int (*read)(const char *value, UnitRequirements *to, Error *error);
@@ -206,6 +214,7 @@ static const ApplicationKey keys[] = {
         {"NeedsPath", read_path, false},
         {"Once", read_once, false},
         {"Store", read_store, false},
+        {"SameData", read_same_data, false},
         {"CopyEvery", read_copy_every, false},
         {"CopyKeep", read_copy_keep, false},
         {"CopyPause", read_copy_pause, false},
@@ -217,6 +226,7 @@ static const ApplicationKey keys[] = {
         {"Publish", read_publish, false},
         {"Redirect", read_redirect, false},
         {"Role", read_role, false},
+        {"StatusRole", read_status_role, true},
 };
 
 static const ApplicationKey *find_key(const char *name) {
@@ -296,6 +306,8 @@ const char *unit_application_key(const UnitRequirements *requirements) {
                 return "NeedsPath=";
         if (requirements->once)
                 return "Once=";
+        if (requirements->has_same_data)
+                return "SameData=";
         if (unit_copy_key(&requirements->copying))
                 return unit_copy_key(&requirements->copying);
         if (requirements->health_check && str_starts_with(requirements->health_check, "container:"))
@@ -307,6 +319,15 @@ const char *unit_new_form(const UnitRequirements *requirements) {
         if (requirements->uses_store && !unit_networking_passes_through(&requirements->networking))
                 return "Store=";
         return unit_networking_new_form(&requirements->networking);
+}
+
+const char *unit_newest_key(const UnitRequirements *requirements) {
+        if (requirements->has_same_data)
+                return "SameData=";
+        for (size_t i = 0; i < requirements->networking.n_roles; i++)
+                if (requirements->networking.roles[i].is_for_status)
+                        return "StatusRole=";
+        return NULL;
 }
 
 bool unit_needs_new_agent(const UnitRequirements *requirements) {

@@ -23,6 +23,9 @@ int unit_text_requirements(Slice text, UnitRequirements *ret);
 /* The first thing in the unit that a leader with 0.3.0 would get wrong, such as "Store="; NULL: there is none. */
 const char *unit_new_form(const UnitRequirements *requirements);
 
+/* The first key of the unit that 0.4.0 passes over, such as "SameData="; NULL: there is none. */
+const char *unit_newest_key(const UnitRequirements *requirements);
+
 /* Whether a machine with 0.3.0 must not run the unit. */
 bool unit_needs_new_agent(const UnitRequirements *requirements);
 

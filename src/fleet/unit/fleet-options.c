@@ -7,6 +7,7 @@
 #include "base/suggest.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/resources.h"
+#include "fleet/unit/same-data.h"
 
 void unit_requirements_deinit(UnitRequirements *requirements) {
         free(requirements->machine_id);
@@ -24,6 +25,7 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         free(requirements->spread_group);
         free(requirements->health_check);
         string_list_deinit(&requirements->volumes);
+        string_list_deinit(&requirements->same_data);
         string_list_deinit(&requirements->together);
         string_list_deinit(&requirements->machine_names);
         string_list_deinit(&requirements->files);
@@ -67,6 +69,7 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
 static int copy_application_keys(const UnitRequirements *from, UnitRequirements *to) {
         to->once = from->once;
         to->uses_store = from->uses_store;
+        to->has_same_data = from->has_same_data;
         to->copying.every = from->copying.every;
         to->copying.keep = from->copying.keep;
         to->copying.pause = from->copying.pause;
@@ -75,6 +78,7 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
             string_list_add_all(&to->together, &from->together) < 0 ||
+            string_list_add_all(&to->same_data, &from->same_data) < 0 ||
             string_list_add_all(&to->files, &from->files) < 0 || string_list_add_all(&to->paths, &from->paths) < 0 ||
             string_list_add_all(&to->empty_paths, &from->empty_paths) < 0 ||
             string_list_add_all(&to->machine_names, &from->machine_names) < 0 ||
@@ -308,18 +312,20 @@ static const KeySpellings spellings_publish = {{"Publish"}};
 static const KeySpellings spellings_redirect = {{"Redirect"}};
 static const KeySpellings spellings_role = {{"Role"}};
 static const KeySpellings spellings_store = {{"Store"}};
+static const KeySpellings spellings_same_data = {{"SameData"}};
+static const KeySpellings spellings_status_role = {{"StatusRole"}};
 
 static const KeySpellings *const spellings_all[] = {
-        &spellings_machine,        &spellings_peers,    &spellings_conflicts,     &spellings_replaces,
-        &spellings_metadata,       &spellings_global,   &spellings_avoids,        &spellings_spread,
-        &spellings_memory,         &spellings_cpu,      &spellings_move,          &spellings_within,
-        &spellings_partition,      &spellings_overlap,  &spellings_health,        &spellings_health_interval,
-        &spellings_health_timeout, &spellings_volume,   &spellings_together,      &spellings_port,
-        &spellings_name,           &spellings_files,    &spellings_needs,         &spellings_once,
-        &spellings_copy_every,     &spellings_copy_to,  &spellings_copy_keep,     &spellings_copy_pause,
-        &spellings_copy_before,    &spellings_network,  &spellings_internal,      &spellings_publish,
-        &spellings_path,           &spellings_redirect, &spellings_recover_after, &spellings_role,
-        &spellings_store,
+        &spellings_machine,        &spellings_peers,     &spellings_conflicts,     &spellings_replaces,
+        &spellings_metadata,       &spellings_global,    &spellings_avoids,        &spellings_spread,
+        &spellings_memory,         &spellings_cpu,       &spellings_move,          &spellings_within,
+        &spellings_partition,      &spellings_overlap,   &spellings_health,        &spellings_health_interval,
+        &spellings_health_timeout, &spellings_volume,    &spellings_together,      &spellings_port,
+        &spellings_name,           &spellings_files,     &spellings_needs,         &spellings_once,
+        &spellings_copy_every,     &spellings_copy_to,   &spellings_copy_keep,     &spellings_copy_pause,
+        &spellings_copy_before,    &spellings_network,   &spellings_internal,      &spellings_publish,
+        &spellings_path,           &spellings_redirect,  &spellings_recover_after, &spellings_role,
+        &spellings_store,          &spellings_same_data, &spellings_status_role,
 };
 
 bool unit_requirement_is_known(const char *key) {
@@ -518,6 +524,24 @@ static int read_application_keys(const UnitFile *file, const char *name, UnitReq
         return 0;
 }
 
+/* The patterns are the volumes of an instance whose name is SAME_DATA_ANY. */
+static int read_same_data(const UnitFile *file, const char *name, UnitRequirements *result) {
+        const UnitName parts = unit_name_split(slice_from(name ?: ""));
+        _cleanup_free_ char *any = NULL;
+        Error error = ERROR_NONE;
+
+        if (!result->has_same_data || !name || parts.kind == UNIT_NAME_TEMPLATE)
+                return 0;
+        any = str_printf("%.*s@" SAME_DATA_ANY ".service", (int)parts.prefix.length, parts.prefix.data);
+        if (!any || read_volumes(file, any, &result->same_data) < 0)
+                return -ENOMEM;
+        if (same_data_check(result, &error) == 0)
+                return 0;
+        string_list_deinit(&result->same_data);
+        result->fault = result->fault ?: str_printf("SameData=: %s", error.text);
+        return result->fault ? 0 : -ENOMEM;
+}
+
 int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         _cleanup_unitfile_ UnitFile file = {0};
@@ -554,7 +578,7 @@ int unit_requirements_read(const UnitFile *file, const char *name, UnitRequireme
             (r = read_spellings(file, &spellings_global, name, &globals)) < 0 ||
             (r = read_image_holders(file, &result.image_holders)) < 0 || (r = read_own(file, name, &result)) < 0 ||
             (r = read_health(file, name, &result)) < 0 || (r = read_volumes(file, name, &result.volumes)) < 0 ||
-            (r = read_application_keys(file, name, &result)) < 0)
+            (r = read_application_keys(file, name, &result)) < 0 || (r = read_same_data(file, name, &result)) < 0)
                 return r;
         if (machines.length > 0)
                 result.machine_id = take_ptr(machines.items[0]);

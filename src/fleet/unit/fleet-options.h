@@ -81,6 +81,8 @@ typedef struct UnitRequirements {
         size_t n_needs;
         bool once;
         bool uses_store;
+        bool has_same_data;   /* SameData= */
+        StringList same_data; /* with that, the pattern of each of `volumes`, in their order; see same-data.h */
         UnitCopying copying;
         UnitNetworking networking;
         char *fault; /* the first invalid value of these keys, and why: such a unit must not run. NULL: none */

@@ -21,6 +21,7 @@ fleet_unit_sources = files(
         'programs.c',
   'request-wait.c',
   'resources.c',
+  'same-data.c',
   'run-mounts.c',
   'state.c',
   'text-files.c',

@@ -69,7 +69,7 @@ static int append_role(UnitNetworking *to, const UnitRole *from) {
                 return -ENOMEM;
         to->roles = larger;
         added = &larger[to->n_roles++];
-        *added = (UnitRole){strdup(from->name), strdup(from->check), from->is_optional};
+        *added = (UnitRole){strdup(from->name), strdup(from->check), from->is_optional, from->is_for_status};
         return added->name && added->check ? 0 : -ENOMEM;
 }
 
@@ -195,7 +195,7 @@ const UnitRole *unit_networking_find_role(const UnitNetworking *networking, cons
 
 const UnitRole *unit_networking_main_role(const UnitNetworking *networking) {
         for (size_t i = 0; i < networking->n_roles; i++)
-                if (!networking->roles[i].is_optional)
+                if (!networking->roles[i].is_optional && !networking->roles[i].is_for_status)
                         return &networking->roles[i];
         return NULL;
 }
@@ -240,7 +240,19 @@ int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error)
         for (size_t i = 0; i < to->n_networks; i++)
                 if (string_list_add(&to->networks[i].names, name) < 0)
                         return -ENOMEM;
-        return append_role(to, &(UnitRole){name, check, *option != '\0'});
+        return append_role(to, &(UnitRole){.name = name, .check = check, .is_optional = *option != '\0'});
+}
+
+int unit_networking_add_status_role(UnitNetworking *to, const char *name, Error *error) {
+        for (UnitRole *role = to->roles; role < to->roles + to->n_roles; role++) {
+                if (strcasecmp(role->name, name) != 0)
+                        continue;
+                if (role->is_optional)
+                        return error_set(error, -EINVAL, "the status never reports an optional role");
+                role->is_for_status = true;
+                return 0;
+        }
+        return error_set(error, -EINVAL, "no earlier line of Role= has that name");
 }
 
 /* ---- published names ---- */

@@ -45,9 +45,10 @@ typedef struct UnitPublished {
 
 /* A line of Role=: a name that leads to the unit only while it passes the check. */
 typedef struct UnitRole {
-        char *name;       /* in lower case. It is also among the names of each of the unit's networks */
-        char *check;      /* for health_check_parse(); its host stands for the container */
-        bool is_optional; /* it is no problem if no instance holds it */
+        char *name;         /* in lower case. It is also among the names of each of the unit's networks */
+        char *check;        /* for health_check_parse(); its host stands for the container */
+        bool is_optional;   /* it is no problem if no instance holds it */
+        bool is_for_status; /* StatusRole=: nobody connects to it, so its vacancy is a problem but no outage */
 } UnitRole;
 
 typedef struct UnitNetworking {
@@ -70,6 +71,7 @@ int unit_networking_add_network(UnitNetworking *to, const char *line, bool inter
 int unit_networking_add_published(UnitNetworking *to, const char *line, Error *error);
 int unit_networking_add_redirect(UnitNetworking *to, const char *line, Error *error);
 int unit_networking_add_role(UnitNetworking *to, const char *line, Error *error);
+int unit_networking_add_status_role(UnitNetworking *to, const char *name, Error *error);
 
 /* Whether the unit has that name in that network. Its roles count as names. */
 bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name);
@@ -77,7 +79,7 @@ bool networking_has_name(const UnitNetworking *networking, const char *network, 
 /* NULL: the unit has no role of that name. */
 const UnitRole *unit_networking_find_role(const UnitNetworking *networking, const char *name);
 
-/* The first role that is not optional, whose holder stands for the whole service. NULL: the unit has none. */
+/* The first role that is neither optional nor only for the status, whose holder stands for the whole service. NULL: the unit has none. */
 const UnitRole *unit_networking_main_role(const UnitNetworking *networking);
 
 /* Leaves only those of `published` that lead to a port of the unit. */
