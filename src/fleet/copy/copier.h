@@ -7,7 +7,8 @@
  *
  *   send    to one of "holders" (id, name, url, named, hasCopy, unfit): the volumes, or the stored "copy". With "transfer" they
  *           become the holder's volumes of that "generation", which is whole only after a "final" job; "asked" is
- *           the version of the transfer's record. Otherwise they become a copy: "hooks" run first, and "units" are paused for "pauseMsec" at most.
+ *           the version of the transfer's record, and "sources" may say which volume of the stored copy each one gets.
+ *           Otherwise they become a copy: "hooks" run first, and "units" are paused for "pauseMsec" at most.
  *           Without holders it fails, and "whyNoHolder" is its problem.
  *   aside   keeps this machine's data of the volumes as the copy "id". "sizes" is what must fit in afterwards.
  *   drop    deletes named volumes whose mark is below "generation".

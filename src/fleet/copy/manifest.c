@@ -86,3 +86,13 @@ void copy_manifest_deinit(CopyManifest *manifest) {
         json_decref(manifest->json);
         *manifest = (CopyManifest){0};
 }
+
+/* The ID of a part is that of its lead, followed by a dash and a number. */
+bool copy_ids_are_siblings(const char *id, const char *other) {
+        const char *suffix = str_ends_with(id, COPY_ASIDE_SUFFIX) ? COPY_ASIDE_SUFFIX : COPY_REPLACED_SUFFIX;
+        const char *dash = strchr(id, '-'), *end = dash ? strchr(dash + 1, '-') : NULL;
+
+        if (!end || !str_ends_with(id, suffix) || !str_ends_with(other, suffix))
+                return false;
+        return strncmp(id, other, (size_t)(end + 1 - id)) == 0;
+}

@@ -51,6 +51,9 @@ static inline WallUsec copy_rank(const CopyManifest *manifest) {
 bool copy_id_is_valid(const char *id);
 void copy_id_make(WallUsec at, uint64_t random, char ret[static COPY_ID_SIZE]);
 
+/* Whether the two copies hold what two parts of one transfer have replaced, or have set aside. */
+bool copy_ids_are_siblings(const char *id, const char *other);
+
 /* Whether an object has members, and each is named like a volume. */
 bool copy_volumes_are_valid(json_t *volumes);
 

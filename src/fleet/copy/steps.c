@@ -11,6 +11,10 @@
  * volumes' records follow it: they are held from "stopping" on, arrive on the new home in "switching", and are put
  * back in "sending" and "undoing". A new engine goes on wherever the last one has stopped.
  *
+ * Instances that hold the same data must not start on a mix of old and new. Each has a transfer of its own, a part, with
+ * the step "waiting" before the switch. One part is the lead. It creates the others, and switches once all wait. A part
+ * that waits leaves every decision to the lead, and one that fails earlier makes the lead fail.
+ *
  * Why there are never two writers: a machine answers a held volume only when its units have stopped, and "finishing"
  * waits for the answer of every machine that runs. Why there is always a whole set of data: what a step replaces is
  * first kept as a copy, and old data is deleted only after the units have proved the new.
@@ -33,7 +37,7 @@ void transfer_case_deinit(TransferCase *known) {
 }
 
 void transfer_action_deinit(TransferAction *action) {
-        json_decref(action->volumes);
+        json_decref(action->own);
 }
 
 /* ---- facts ---- */
@@ -280,13 +284,13 @@ static int let_go(const TransferCase *known, const VolumeCase *volume, TransferA
 }
 
 static int note_records(const TransferCase *known, TransferAction *action) {
-        action->next.volumes = action->volumes = json_object();
+        action->next.volumes = action->own = json_object();
         for (size_t i = 0; i < known->n_volumes; i++) {
                 const VolumeCase *volume = &known->volumes[i];
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
                 if (volume_record_write(volume->name, volume->record, &text) < 0 ||
-                    json_object_set_new(action->volumes, volume->name,
+                    json_object_set_new(action->own, volume->name,
                                         json_loadb(buffer_data(&text), buffer_length(&text), 0, NULL)) < 0)
                         return -ENOMEM;
                 action->next.generation = max_of(action->next.generation, volume_next_generation(volume));
@@ -303,6 +307,12 @@ static int judge_queued(const TransferCase *known, TransferAction *action) {
         const Transfer *transfer = known->transfer;
         int r;
 
+        if (known->earlier && transfer_follows(transfer) && transfer_is_part(known->earlier)) {
+                /* Each of the two leads would wait for the other. */
+                (void)error_set(&action->why, 0, "another %s of the same data is under way",
+                                transfer_kind_names[known->earlier->kind]);
+                return give_up(action);
+        }
         if (known->earlier)
                 return error_set(&action->why, 0, "it waits for the end of an earlier %s",
                                  transfer_kind_names[known->earlier->kind]);
@@ -344,7 +354,7 @@ static TransferStep step_after_job(const Transfer *transfer) {
         if (transfer->step == STEP_SENDING && transfer->kind == TRANSFER_MOVE)
                 return STEP_STOPPING;
         if (transfer->step == STEP_FINISHING)
-                return STEP_SWITCHING;
+                return transfer_is_part(transfer) ? STEP_WAITING : STEP_SWITCHING;
         return transfer->step == STEP_SWEEPING ? STEP_FAILED : STEP_DONE;
 }
 
@@ -401,11 +411,62 @@ static int judge_undecided(const TransferCase *known, TransferAction *action) {
         if (transfer->kind == TRANSFER_COPY && job_state(known->job) == JOB_DONE)
                 return judge_job(known, action);
         (void)error_set(&action->why, 0, "%s %s", transfer_machine_name(known, away), absence(known, away));
-        if (transfer->kind == TRANSFER_COPY || !machine_of(known, away) ||
+        if (transfer->kind == TRANSFER_COPY || !machine_of(known, away) || transfer_is_part(transfer) ||
             (transfer->kind != TRANSFER_MOVE && transfer->step == STEP_STOPPING))
                 return give_up(action);
         return transfer->kind == TRANSFER_MOVE && has_stopped ? retreat(action) : 0;
 }
+
+/* ---- parts ---- */
+
+static bool leaves_it_to_lead(const Transfer *transfer) {
+        return transfer_follows(transfer) && transfer->step == STEP_WAITING;
+}
+
+static int create_part(json_t *record, TransferAction *action) {
+        if (transfer_from_json(record, &action->next) < 0) {
+                (void)error_set(&action->why, 0, "the record of one of its parts is damaged");
+                return give_up(action);
+        }
+        action->own = action->next.json;
+        action->kind = ACTION_WRITE;
+        return 0;
+}
+
+/* Whether the part can no longer succeed because of another one, and `why` says so. */
+static bool is_let_down(const TransferCase *known, Error *why) {
+        const Transfer *transfer = known->transfer;
+        const Transfer *failed = transfer_follows(transfer) ? known->lead : known->parts.failed;
+
+        if (failed && transfer_has_failed(failed)) {
+                (void)error_set(why, 0, "%s", failed->problem);
+                return true;
+        }
+        (void)error_set(why, 0, "the record of one of its parts is gone");
+        if (transfer_follows(transfer))
+                return !known->lead;
+        return known->parts.unwritten && transfer->step != STEP_QUEUED && transfer->step != STEP_STOPPING;
+}
+
+static int judge_waiting(const TransferCase *known, TransferAction *action) {
+        const Transfer *busy = known->parts.busy;
+        const VolumeCase *changed = find_volume(known, is_not_held);
+
+        if (transfer_follows(known->transfer) && known->lead->step == STEP_SWITCHING)
+                return go_to(action, STEP_SWITCHING);
+        if (transfer_follows(known->transfer))
+                return error_set(&action->why, 0, "it waits until all instances have their data");
+        if (changed) {
+                (void)error_set(&action->why, 0, "another order has changed volume %s meanwhile", changed->name);
+                return give_up(action);
+        }
+        if (busy)
+                return error_set(&action->why, 0, "it waits until %s has its data",
+                                 transfer_machine_name(known, busy->to));
+        return go_to(action, STEP_SWITCHING);
+}
+
+/* ---- from the switch on ---- */
 
 static int judge_switching(const TransferCase *known, TransferAction *action) {
         const Transfer *transfer = known->transfer;
@@ -414,6 +475,8 @@ static int judge_switching(const TransferCase *known, TransferAction *action) {
         if (held)
                 return write_volume(action, held,
                                     (VolumeRecord){VOLUME_ARRIVING, transfer->to, transfer->generation, known->epoch});
+        if (known->parts.waiting) /* the other parts learn of the decision only from this step */
+                return error_set(&action->why, 0, "the other instances get their data");
         if (transfer->kind == TRANSFER_MOVE)
                 return go_to(action, STEP_PROVING);
         return go_to(action, transfer->kind == TRANSFER_RECOVER && *transfer_former_home(transfer) ? STEP_SETTING_ASIDE
@@ -475,13 +538,20 @@ int transfer_judge(const TransferCase *known, Proof proof, TransferAction *ret) 
                 (void)error_set(&ret->why, 0, "the store was restored meanwhile");
                 return go_with_problem(ret, STEP_FAILED);
         }
-        if (known->superseded && transfer->step < STEP_SWITCHING) {
+        if (known->superseded && transfer->step < STEP_SWITCHING && !leaves_it_to_lead(transfer)) {
                 (void)error_set(&ret->why, 0, "a recovery has taken its place");
                 return give_up(ret);
         }
+        if (transfer_is_part(transfer) && transfer->step < STEP_SWITCHING && is_let_down(known, &ret->why))
+                return give_up(ret);
+        ret->why = ERROR_NONE;
+        if (known->parts.unwritten && transfer->step == STEP_STOPPING)
+                return create_part(known->parts.unwritten, ret);
         switch (transfer->step) {
         case STEP_QUEUED:
                 return judge_queued(known, ret);
+        case STEP_WAITING:
+                return judge_waiting(known, ret);
         case STEP_SWITCHING:
                 return judge_switching(known, ret);
         case STEP_PROVING:
@@ -505,7 +575,7 @@ int transfer_cancel(const Transfer *transfer, Transfer *ret, Error *error) {
                 ret->problem = "it was cancelled after the switch, so the old data stays";
                 return 0;
         }
-        if (transfer->step >= STEP_SWITCHING)
+        if (transfer->step >= STEP_SWITCHING || leaves_it_to_lead(transfer))
                 return error_set(error, -EINVAL, "the %s can no longer be cancelled",
                                  transfer_kind_names[transfer->kind]);
         ret->step = step_after_failure(transfer);

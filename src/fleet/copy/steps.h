@@ -3,6 +3,14 @@
 #include "fleet/copy/transfer.h"
 #include "fleet/volume/judge.h"
 
+/* How far the other parts of a lead are. Each is the first such part, or NULL. */
+typedef struct TransferParts {
+        json_t *unwritten; /* the entry of Transfer.parts, if the store has no such record */
+        const Transfer *failed;
+        const Transfer *busy;    /* it has not received all its data */
+        const Transfer *waiting; /* it has, but has not switched */
+} TransferParts;
+
 /* All that is known of one transfer. Borrows all but `volumes`. */
 typedef struct TransferCase {
         const Transfer *transfer;
@@ -15,6 +23,8 @@ typedef struct TransferCase {
         bool former_home_wanted; /* another transfer is bringing these volumes to the machine that has a job here */
         bool has_broken_worker;  /* the machine that has the job has a disk that takes no writes */
         bool has_copy;           /* `from` holds the transfer's copy */
+        const Transfer *lead;    /* of a part that follows; NULL: the store has none */
+        TransferParts parts;     /* of a lead */
 } TransferCase;
 
 void transfer_case_deinit(TransferCase *known);
@@ -30,7 +40,7 @@ typedef enum Proof {
 typedef enum TransferActionKind {
         ACTION_WAIT,
         ACTION_WRITE_VOLUME, /* `record` for `volume` */
-        ACTION_WRITE,        /* `next` */
+        ACTION_WRITE,        /* `next`. A lead also writes the first records of its other parts */
 } TransferActionKind;
 
 /* Borrows from the case and from itself, so it is never copied. */
@@ -39,7 +49,7 @@ typedef struct TransferAction {
         const char *volume;
         VolumeRecord record;
         Transfer next;
-        json_t *volumes;      /* its own, if `next` has new ones */
+        json_t *own;          /* what `next` borrows from, if that is new */
         Error why;            /* what the transfer waits for, or `next.problem` */
         bool why_has_problem; /* `why` ends with the problem of the running job */
 } TransferAction;

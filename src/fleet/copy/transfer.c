@@ -5,11 +5,15 @@
 
 #include "base/json-write.h"
 #include "base/json.h"
+#include "fleet/unit/volume-name.h"
 
 enum { ATTEMPTS_MAX = 1000 };
 
 /* Of a recovery by itself until the old home is fenced for good. Version 0.3.0 would go on without checking that. */
 enum { UNFENCED_FORMAT = 2 };
+
+/* Of a part. Version 0.4.0 would switch it alone. */
+enum { PART_FORMAT = 3 };
 
 const char *const transfer_kind_names[TRANSFER_KINDS] = {
         [TRANSFER_COPY] = "copy",       [TRANSFER_MOVE] = "move",       [TRANSFER_REWIND] = "rewind",
@@ -23,7 +27,7 @@ const char *const transfer_step_names[TRANSFER_STEPS] = {
         [STEP_UNDOING] = "undoing",     [STEP_PROVING] = "proving",
         [STEP_DROPPING] = "dropping",   [STEP_SETTING_ASIDE] = "setting-aside",
         [STEP_SWEEPING] = "sweeping",   [STEP_DONE] = "done",
-        [STEP_FAILED] = "failed",
+        [STEP_FAILED] = "failed",       [STEP_WAITING] = "waiting",
 };
 
 const char *const job_state_names[JOB_STATES] = {
@@ -33,10 +37,28 @@ VolumeRecord transfer_record_before(const Transfer *transfer, const char *name) 
         return volume_record_from_json(json_object_get(transfer->volumes, name));
 }
 
+static bool is_sound_part(const Transfer *transfer) {
+        const char *name;
+        json_t *source;
+
+        if (!transfer_is_part(transfer))
+                return transfer->step != STEP_WAITING && !transfer->parts && !transfer->sources;
+        if (transfer->kind != TRANSFER_REWIND && transfer->kind != TRANSFER_RECOVER)
+                return false;
+        json_object_foreach (transfer->sources, name, source)
+                if (volume_name_check(json_as_text(source), NULL) < 0)
+                        return false;
+        if (transfer_follows(transfer))
+                return copy_id_is_valid(transfer->lead) && !transfer->parts;
+        return json_is_array(transfer->parts);
+}
+
 static bool is_sound(const Transfer *transfer) {
         const char *name;
         json_t *value;
 
+        if (!is_sound_part(transfer))
+                return false;
         if (!copy_id_is_valid(transfer->id) || transfer->kind == TRANSFER_KINDS || transfer->step == TRANSFER_STEPS ||
             transfer->reason == COPY_REASONS || (*transfer->copy && !copy_id_is_valid(transfer->copy)) ||
             transfer->generation > VOLUME_GENERATION_MAX || !copy_volumes_are_valid(transfer->volumes))
@@ -49,8 +71,14 @@ static bool is_sound(const Transfer *transfer) {
         return *transfer->to && transfer->generation > 0;
 }
 
-int transfer_read(const char *text, Transfer *ret) {
-        json_auto_t *json = json_loads(text, 0, NULL);
+/* The highest format that a record of this sort may have. */
+static unsigned newest_format(const Transfer *transfer) {
+        if (transfer_is_part(transfer))
+                return PART_FORMAT;
+        return transfer_is_automatic(transfer) ? UNFENCED_FORMAT : COPY_FORMAT;
+}
+
+int transfer_from_json(json_t *json, Transfer *ret) {
         const Transfer transfer = {
                 .json = json,
                 .id = json_text(json, "id"),
@@ -69,9 +97,12 @@ int transfer_read(const char *text, Transfer *ret) {
                 .lost_from = json_amount(json, "lostFromMsec"),
                 .lost_until = json_amount(json, "lostUntilMsec"),
                 .is_for_illness = json_flag(json, "illness"),
+                .lead = json_text(json, "lead"),
+                .parts = json_object_get(json, "parts"),
+                .sources = json_object_get(json, "sources"),
         };
 
-        if (json_amount(json, "format") > (transfer_is_automatic(&transfer) ? UNFENCED_FORMAT : COPY_FORMAT))
+        if (json_amount(json, "format") > newest_format(&transfer))
                 return -EPROTONOSUPPORT;
         if (!is_sound(&transfer))
                 return -EBADMSG;
@@ -80,16 +111,30 @@ int transfer_read(const char *text, Transfer *ret) {
         return 0;
 }
 
+int transfer_read(const char *text, Transfer *ret) {
+        json_auto_t *json = json_loads(text, 0, NULL);
+
+        return transfer_from_json(json, ret);
+}
+
+/* Writes nothing for NULL. */
+static int write_member(JsonWriter *json, const char *key, const json_t *value) {
+        _cleanup_free_ char *text = value ? json_dumps(value, JSON_COMPACT) : NULL;
+
+        if (!text)
+                return value ? -ENOMEM : 0;
+        json_key(json, key);
+        json_write_raw(json, slice_from(text));
+        return 0;
+}
+
 int transfer_write(const Transfer *transfer, Buffer *to) {
-        _cleanup_free_ char *volumes = json_dumps(transfer->volumes, JSON_COMPACT);
-        const bool is_unfenced =
-                transfer_is_automatic(transfer) && (transfer->step == STEP_QUEUED || transfer->step == STEP_STOPPING);
+        const bool is_fenced =
+                transfer_is_automatic(transfer) && transfer->step != STEP_QUEUED && transfer->step != STEP_STOPPING;
         JsonWriter json = json_writer(to);
 
-        if (!volumes)
-                return -ENOMEM;
         json_begin_object(&json);
-        json_field_u64(&json, "format", is_unfenced ? UNFENCED_FORMAT : COPY_FORMAT);
+        json_field_u64(&json, "format", is_fenced ? COPY_FORMAT : newest_format(transfer));
         json_field_string(&json, "id", transfer->id);
         json_field_string(&json, "kind", transfer_kind_names[transfer->kind]);
         json_field_string(&json, "step", transfer_step_names[transfer->step]);
@@ -108,8 +153,12 @@ int transfer_write(const Transfer *transfer, Buffer *to) {
         }
         if (transfer->is_for_illness)
                 json_field_bool(&json, "illness", true);
-        json_key(&json, "volumes");
-        json_write_raw(&json, slice_from(volumes));
+        if (transfer_is_part(transfer))
+                json_field_string(&json, "lead", transfer->lead);
+        if (write_member(&json, "parts", transfer->parts) < 0 ||
+            write_member(&json, "sources", transfer->sources) < 0 ||
+            write_member(&json, "volumes", transfer->volumes) < 0)
+                return -ENOMEM;
         json_end_object(&json);
         return buffer_failed(to);
 }

@@ -22,6 +22,7 @@ typedef enum TransferStep {
         STEP_SENDING,
         STEP_STOPPING,
         STEP_FINISHING,
+        STEP_WAITING,
         STEP_SWITCHING,
         STEP_UNDOING,
         /* From here on, the transfer keeps no other one waiting. */
@@ -55,7 +56,14 @@ typedef struct Transfer {
         /* Of a recovery by itself, the span of the writes that it gives up, in milliseconds since 1970. Otherwise 0. */
         uint64_t lost_from, lost_until;
         bool is_for_illness; /* the engine has ordered it because the home is ill */
+        /* Volumes that hold the same data change all or not at all. Each instance has a transfer, which is called a part. */
+        const char *lead; /* the ID of the part that decides, also in that part itself; NULL or "": it is no part */
+        json_t *parts;    /* of the lead: the records with which the other parts begin. Otherwise NULL */
+        json_t *sources;  /* volume → the name that the copy has for its data. NULL: the same */
 } Transfer;
+
+/* As transfer_read(), from an object. */
+int transfer_from_json(json_t *json, Transfer *ret);
 
 /* -EBADMSG; -EPROTONOSUPPORT: a later release wrote it. */
 int transfer_read(const char *text, Transfer *ret);
@@ -73,6 +81,15 @@ const char *transfer_worker(const Transfer *transfer);
 
 static inline bool transfer_is_automatic(const Transfer *transfer) {
         return transfer->lost_until > 0;
+}
+
+static inline bool transfer_is_part(const Transfer *transfer) {
+        return transfer->lead && *transfer->lead;
+}
+
+/* Whether it is a part for which another one decides. */
+static inline bool transfer_follows(const Transfer *transfer) {
+        return transfer_is_part(transfer) && !str_equals(transfer->lead, transfer->id);
 }
 
 static inline bool transfer_has_ended(const Transfer *transfer) {

@@ -78,6 +78,27 @@ static void compare_with_others(const Registry *registry, const RegistryTransfer
         }
 }
 
+static TransferParts survey_parts(const Registry *registry, const Transfer *lead) {
+        TransferParts parts = {0};
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (lead->parts, i, entry) {
+                const RegistryTransfer *known = registry_transfer(registry, json_text(entry, "id"));
+                const Transfer *part = known ? &known->record : NULL;
+
+                if (!part)
+                        parts.unwritten = parts.unwritten ?: entry;
+                else if (transfer_has_failed(part))
+                        parts.failed = parts.failed ?: part;
+                else if (part->step < STEP_WAITING)
+                        parts.busy = parts.busy ?: part;
+                else if (part->step <= STEP_SWITCHING)
+                        parts.waiting = parts.waiting ?: part;
+        }
+        return parts;
+}
+
 /* A machine that is switched off for the repair has no verdict that counts, and its disk is no better. */
 static bool had_broken_disk(const RegistryMachine *machine) {
         const Illness *last = machine && !machine->present ? &machine->illness : registry_illness(machine);
@@ -90,6 +111,7 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
         const Transfer *transfer = &known->record;
         const RegistryNote *job = registry_note(&registry->jobs, transfer_worker(transfer), transfer->id);
         const RegistryMachine *worker = registry_machine(registry, transfer_worker(transfer));
+        const RegistryTransfer *lead = transfer_follows(transfer) ? registry_transfer(registry, transfer->lead) : NULL;
         _cleanup_transfer_case_ TransferCase found = {
                 .transfer = transfer,
                 .epoch = registry_epoch(registry),
@@ -97,6 +119,8 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
                 .job = job && json_amount(job->json, "asked") == known->index ? job->json : NULL,
                 .has_copy = registry_note(&registry->copies, transfer->from, transfer->copy),
                 .has_broken_worker = had_broken_disk(worker),
+                .lead = lead ? &lead->record : NULL,
+                .parts = survey_parts(registry, transfer),
         };
         const char *name;
         json_t *value;

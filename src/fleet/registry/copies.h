@@ -114,9 +114,13 @@ typedef struct TransferOrder {
         const char *name, *machine, *copy;
         CopyReason reason;
         bool only;
+        const char *by; /* who asks; may be NULL */
         WallUsec now;
         uint64_t random;
 } TransferOrder;
+
+/* A restored copy may lie on several machines, and one that runs is taken. NULL: there is none. */
+const RegistryNote *registry_find_copy(const Registry *registry, const char *id);
 
 /* -EINVAL with `error` for a machine that only votes. Any other ID passes, also "". */
 int registry_check_takes_data(const Registry *registry, const char *id, Error *error);
@@ -127,3 +131,12 @@ int registry_check_takes_data(const Registry *registry, const char *id, Error *e
  */
 int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,
                            Error *error);
+
+/* ---- transfer-parts.c ---- */
+
+/*
+ * For a rewind or a recovery of volumes that hold the same data. `lead` has all that does not depend on them, and becomes the
+ * part of the volume that the order names. Its `volumes`, `sources` and `parts` are empty, and are filled. Refusals as above.
+ */
+int registry_plan_parts(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *lead,
+                        Error *error);

@@ -24,10 +24,12 @@ fleet_registry_sources = files(
   'registry.c',
   'roll.c',
         'runs.c',
+  'same-data.c',
   'sweep-parts.c',
   'sweep.c',
   'text-guard.c',
   'transfer-order.c',
+  'transfer-parts.c',
   'volumes.c',
 )
 libfleet_registry = static_library('fleet-registry', fleet_registry_sources, include_directories: source_root,

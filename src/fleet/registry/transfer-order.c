@@ -4,6 +4,7 @@
 #include "base/shell-word.h"
 #include "fleet/registry/copies.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/same-data.h"
 
 static const char *home_of(const Registry *registry, const char *name) {
         const RegistryVolume *volume = registry_volume(registry, name);
@@ -19,8 +20,7 @@ static bool live_apart(const Registry *registry, const char *a, const char *b) {
                !str_equals(one->record.machine, other->record.machine);
 }
 
-/* A restored copy may lie on several machines. */
-static const RegistryNote *find_copy(const Registry *registry, const char *id) {
+const RegistryNote *registry_find_copy(const Registry *registry, const char *id) {
         const RegistryNote *found = NULL;
 
         map_foreach (registry_copies(registry), entry) {
@@ -105,7 +105,7 @@ static int check_nesting(const Registry *registry, const TransferOrder *order, c
 
 /* For the others, which begin with a copy. */
 static int plan_with_copy(const Registry *registry, const TransferOrder *order, Transfer *transfer, Error *error) {
-        const RegistryNote *copy = *order->copy                      ? find_copy(registry, order->copy)
+        const RegistryNote *copy = *order->copy                      ? registry_find_copy(registry, order->copy)
                                    : order->kind == TRANSFER_RECOVER ? registry_best_copy(registry, order->name, false)
                                                                      : NULL;
 
@@ -134,8 +134,8 @@ static int plan_with_copy(const Registry *registry, const TransferOrder *order, 
 /* The command that has ordered `other` was repeated. Each request for a copy gets one of its own. */
 static bool is_repetition(const Transfer *transfer, const Transfer *other) {
         return transfer->kind != TRANSFER_COPY && transfer->kind == other->kind &&
-               str_equals(transfer->to, other->to) && str_equals(transfer->copy, other->copy) &&
-               fields_overlap(transfer->volumes, other->volumes) &&
+               (transfer_is_part(transfer) || str_equals(transfer->to, other->to)) &&
+               str_equals(transfer->copy, other->copy) && fields_overlap(transfer->volumes, other->volumes) &&
                (other->step <= STEP_SWITCHING || other->step == STEP_PROVING ||
                 (other->step == STEP_DROPPING && other->kind == TRANSFER_DISCARD));
 }
@@ -194,9 +194,57 @@ int registry_check_takes_data(const Registry *registry, const char *id, Error *e
                          registry_hostname(registry, machine));
 }
 
+static int check_turns_of_parts(const Registry *registry, const Transfer *lead, Error *error) {
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (lead->parts, i, entry) {
+                RegistryTransfer part = {.id = (char *)(uintptr_t)json_text(entry, "id"), .created = UINT64_MAX};
+                int r;
+
+                if (transfer_from_json(entry, &part.record) < 0)
+                        return -ENOMEM;
+                r = check_turn(registry, &part, error);
+                transfer_deinit(&part.record);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* Of instances that hold the same data, a copy takes the one that is disturbed least, whichever the order names. */
+static int plan_copy(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *transfer,
+                     Error *error) {
+        _cleanup_replicas_ Replicas replicas = {0};
+        TransferOrder meant = *order;
+        const Replica *chosen;
+
+        if (replicas_find(registry, picture, order->name, &replicas) < 0)
+                return -ENOMEM;
+        chosen = replicas.pattern ? replicas_choose(registry, &replicas) : NULL;
+        if (chosen)
+                meant.name = chosen->volume;
+        return plan_reading(registry, picture, &meant, transfer, error);
+}
+
+/* `transfer` has empty `volumes`, `sources` and `parts`. */
+static int plan(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *transfer,
+                Error *error) {
+        const bool goes_back = order->kind == TRANSFER_REWIND || order->kind == TRANSFER_RECOVER;
+
+        if (goes_back && picture_same_data(picture, order->name))
+                return registry_plan_parts(registry, picture, order, transfer, error);
+        transfer->sources = transfer->parts = NULL;
+        if (order->kind == TRANSFER_COPY)
+                return plan_copy(registry, picture, order, transfer, error);
+        if (order->kind == TRANSFER_MOVE)
+                return plan_reading(registry, picture, order, transfer, error);
+        return plan_with_copy(registry, order, transfer, error);
+}
+
 int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,
                            Error *error) {
-        json_auto_t *volumes = json_object();
+        json_auto_t *volumes = json_object(), *sources = json_object(), *parts = json_array();
         char id[COPY_ID_SIZE];
         RegistryTransfer planned = {
                 .id = id,
@@ -210,16 +258,17 @@ int registry_plan_transfer(const Registry *registry, const Picture *picture, con
                            .generation = (uint64_t)max_of(order->now, (WallUsec)0) / USEC_PER_MSEC,
                            .epoch = registry_epoch(registry),
                            .problem = "",
-                           .volumes = volumes},
+                           .by = order->by,
+                           .volumes = volumes,
+                           .parts = parts,
+                           .sources = sources},
         };
         int r;
 
-        if (!volumes)
+        if (!volumes || !sources || !parts)
                 return -ENOMEM;
         copy_id_make(order->now, order->random, id);
-        r = order->kind == TRANSFER_COPY || order->kind == TRANSFER_MOVE
-                    ? plan_reading(registry, picture, order, &planned.record, error)
-                    : plan_with_copy(registry, order, &planned.record, error);
+        r = plan(registry, picture, order, &planned.record, error);
         if (r < 0)
                 return r;
         r = registry_check_takes_data(registry, planned.record.to, error);
@@ -231,5 +280,8 @@ int registry_plan_transfer(const Registry *registry, const Picture *picture, con
                 if (other->json && is_repetition(&planned.record, other))
                         return copy_of(other, ret) ?: 1;
         }
-        return check_turn(registry, &planned, error) ?: copy_of(&planned.record, ret);
+        r = check_turn(registry, &planned, error);
+        if (r < 0)
+                return r;
+        return check_turns_of_parts(registry, &planned.record, error) ?: copy_of(&planned.record, ret);
 }

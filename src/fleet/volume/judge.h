@@ -30,6 +30,7 @@ typedef struct VolumeCase {
         size_t n_witnesses;
         bool incomplete; /* as Census.incomplete */
         bool has_copy;   /* the home does not report the data, and some machine has a copy of it */
+        bool is_spare;   /* another instance works, and holds the same data. It changes only the words */
 } VolumeCase;
 
 void volume_case_deinit(VolumeCase *volume);

@@ -12,7 +12,7 @@
 
 #define HAS(id, content, mark, seen) {(id), "", WITNESS_ANSWERED, {(content), (mark), (seen), 0, false}, ""}
 #define CASE(record_, epoch_, witnesses_)                                                                              \
-        {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false, false}
+        {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false, false, false}
 
 static const VolumeRecord settled = {VOLUME_SETTLED, "a", 1, ""};
 
