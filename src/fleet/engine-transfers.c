@@ -62,6 +62,9 @@ static int tend_transfer(Engine *engine, const Picture *picture, RegistryTransfe
                                                                       engine_step_done, engine));
         if (action.kind == ACTION_WAIT)
                 return 0;
+        if (!str_equals(action.next.id, transfer->id)) /* a new part */
+                return engine_count_write(
+                        engine, registry_put_transfer(engine->registry, &action.next, engine_step_done, engine));
         note_step(engine, &known, &action.next);
         engine_expect_transfer(engine, &transfer->record);
         return engine_count_write(engine,

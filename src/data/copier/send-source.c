@@ -26,6 +26,18 @@ static const char *stored_copy(const Sender *sender) {
         return sender_makes_copy(sender) ? "" : json_text(sender->job->json, "copy");
 }
 
+/* The stored copy may have a volume's data under the name of another instance's volume. */
+static const char *source_of(const Sender *sender, const char *volume) {
+        return json_string_value(json_object_get(json_object_get(sender->job->json, "sources"), volume)) ?: volume;
+}
+
+/* Where the stored copy has the root's files. A heap string; NULL without memory. */
+static char *stored_path(const Sender *sender, const char *shelf, const Root *root) {
+        _cleanup_free_ char *key = copy_volume_key(source_of(sender, root->name));
+
+        return key ? str_printf("%s/%s/data/%s", shelf, stored_copy(sender), key) : NULL;
+}
+
 /* What a command prints may hold a password. It goes only to the log, since the warning goes to the store and to receivers. */
 void sender_run_hooks(const Job *job, Buffer *warning) {
         _cleanup_close_ int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -77,8 +89,16 @@ int sender_check_marks(Sender *sender, Error *error) {
 }
 
 int sender_check_counts(const Sender *sender, const Scan *scan, Error *error) {
-        return *stored_copy(sender) ? shelf_check_counts(sender->job->shelf, stored_copy(sender), scan->counts, error)
-                                    : 0;
+        json_auto_t *counts = json_object();
+        const char *name;
+        json_t *count;
+
+        if (!*stored_copy(sender))
+                return 0;
+        json_object_foreach (scan->counts, name, count)
+                if (json_object_set(counts, source_of(sender, name), count) < 0)
+                        return job_out_of_memory(error);
+        return shelf_check_counts(sender->job->shelf, stored_copy(sender), counts, error);
 }
 
 static int choose_volumes(Sender *sender, Error *error) {
@@ -105,8 +125,7 @@ static int choose_volumes(Sender *sender, Error *error) {
 
 static int show_root(Sender *sender, const Root *root, const char *shelf, Error *error) {
         const bool is_stored = *stored_copy(sender);
-        _cleanup_free_ char *path = is_stored ? str_printf("%s/%s/data/%s", shelf, stored_copy(sender), root->key)
-                                              : realpath(root->files, NULL);
+        _cleanup_free_ char *path = is_stored ? stored_path(sender, shelf, root) : realpath(root->files, NULL);
         _cleanup_free_ char *place = str_printf("%s/%s", sender->view, root->key);
         struct stat status;
 
@@ -176,9 +195,8 @@ int sender_blame_source(Sender *sender, int r, Error *error) {
         job_tell(json_pack("{ss}", "doing", "checks whether the files can be read"));
         for (size_t i = 0; i < sender->roots.length; i++) {
                 const Root *root = &sender->roots.items[i];
-                _cleanup_free_ char *path = *stored_copy(sender) ? str_printf("%s/%s/data/%s", sender->job->shelf,
-                                                                              stored_copy(sender), root->key)
-                                                                 : strdup(root->files);
+                _cleanup_free_ char *path =
+                        *stored_copy(sender) ? stored_path(sender, sender->job->shelf, root) : strdup(root->files);
                 const int found = path ? unreadable_find(path, root->name, error) : 0;
 
                 if (found < 0) {

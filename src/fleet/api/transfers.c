@@ -11,9 +11,39 @@ enum { STATUS_TOO_EARLY = 425 };
 
 /* ---- reading ---- */
 
-static void write_fields(JsonWriter *json, const Transfer *transfer) {
+static void write_names(JsonWriter *json, json_t *volumes) {
         const char *name;
         json_t *value;
+
+        json_object_foreach (volumes, name, value)
+                json_write_string(json, slice_from(name));
+}
+
+static void write_part(JsonWriter *json, const char *id, const char *to, json_t *volumes) {
+        json_begin_object(json);
+        json_field_string(json, "id", id);
+        json_field_string(json, "to", to);
+        json_field_array(json, "volumes");
+        write_names(json, volumes);
+        json_end_array(json);
+        json_end_object(json);
+}
+
+static void write_parts(JsonWriter *json, const Transfer *lead) {
+        json_t *part;
+        size_t i;
+
+        json_field_array(json, "parts");
+        write_part(json, lead->id, lead->to, lead->volumes);
+        json_array_foreach (lead->parts, i, part)
+                write_part(json, json_text(part, "id"), json_text(part, "to"), json_object_get(part, "volumes"));
+        json_end_array(json);
+}
+
+/* A lead stands for all its parts. */
+static void write_fields(JsonWriter *json, const Transfer *transfer) {
+        json_t *part;
+        size_t i;
 
         json_field_string(json, "id", transfer->id);
         json_field_string(json, "kind", transfer_kind_names[transfer->kind]);
@@ -22,9 +52,43 @@ static void write_fields(JsonWriter *json, const Transfer *transfer) {
         json_field_string(json, "to", transfer->to);
         json_field_string(json, "copy", transfer->copy);
         json_field_array(json, "volumes");
-        json_object_foreach (transfer->volumes, name, value)
-                json_write_string(json, slice_from(name));
+        write_names(json, transfer->volumes);
+        json_array_foreach (transfer->parts, i, part)
+                write_names(json, json_object_get(part, "volumes"));
         json_end_array(json);
+        if (transfer->parts)
+                write_parts(json, transfer);
+}
+
+/* People see only the lead for as long as that is not finished. A part shows by itself while it still tidies up. */
+static const RegistryTransfer *shown_for(const Registry *registry, const RegistryTransfer *transfer) {
+        const RegistryTransfer *lead =
+                transfer_follows(&transfer->record) ? registry_transfer(registry, transfer->record.lead) : NULL;
+
+        return lead && transfer_is_under_way(&lead->record) ? lead : transfer;
+}
+
+static bool concerns(const Transfer *transfer, const char *volume) {
+        json_t *part;
+        size_t i;
+
+        json_array_foreach (transfer_is_under_way(transfer) ? transfer->parts : NULL, i, part)
+                if (json_object_get(json_object_get(part, "volumes"), volume))
+                        return true;
+        return json_object_get(transfer->volumes, volume) && !transfer_has_ended(transfer);
+}
+
+/* A lead that only waits shows the progress of the part that it waits for. */
+static int find_progress(const Registry *registry, const RegistryTransfer *transfer, TransferCase *ret) {
+        const RegistryTransfer *busy;
+
+        if (registry_transfer_case(registry, transfer, ret) < 0)
+                return -ENOMEM;
+        if (transfer->record.step != STEP_WAITING || !ret->parts.busy)
+                return 0;
+        busy = registry_transfer(registry, ret->parts.busy->id);
+        transfer_case_deinit(ret);
+        return registry_transfer_case(registry, busy, ret);
 }
 
 static int write_transfer(JsonWriter *json, const Registry *registry, const RegistryTransfer *transfer) {
@@ -32,8 +96,7 @@ static int write_transfer(JsonWriter *json, const Registry *registry, const Regi
         _cleanup_transfer_case_ TransferCase known = {0};
         const char *problem;
 
-        if (registry_transfer_case(registry, transfer, &known) < 0 ||
-            transfer_judge(&known, PROOF_PENDING, &action) < 0)
+        if (find_progress(registry, transfer, &known) < 0 || transfer_judge(&known, PROOF_PENDING, &action) < 0)
                 return -ENOMEM;
         problem = job_state(known.job) == JOB_RUNNING ? json_text(known.job, "problem") : "";
         json_begin_object(json);
@@ -57,9 +120,8 @@ int fleet_write_transfers(JsonWriter *json, const Registry *registry, const char
         map_foreach (registry_transfers(registry), entry) {
                 const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
 
-                if (transfer->json &&
-                    (!volume || (json_object_get(transfer->volumes, volume) && !transfer_has_ended(transfer))) &&
-                    string_list_add(&ids, transfer->id) < 0)
+                if (transfer->json && shown_for(registry, entry->value) == entry->value &&
+                    (!volume || concerns(transfer, volume)) && string_list_add(&ids, transfer->id) < 0)
                         return -ENOMEM;
         }
         string_list_sort(&ids);
@@ -98,7 +160,7 @@ static const RegistryTransfer *find_transfer(FleetApi *api, HttpRequest *request
                 fleet_fail(request, 409, "the record of this transfer is damaged, or a later release wrote it");
         else if (!transfer)
                 fleet_fail(request, 404, "transfer does not exist");
-        return transfer;
+        return transfer ? shown_for(api->registry, transfer) : NULL;
 }
 
 static void get_transfer(FleetApi *api, HttpRequest *request, const char *id) {
@@ -245,8 +307,8 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
                 refuse(request, r, &error);
                 return;
         }
+        order.by = asker.text;
         r = registry_plan_transfer(api->registry, picture, &order, &transfer, &error);
-        transfer.by = asker.text;
         if (r < 0)
                 refuse(request, r, &error);
         else if (r > 0)

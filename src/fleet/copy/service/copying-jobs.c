@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "fleet/copy/keep.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/same-data.h"
 #include "fleet/unit/application-keys.h"
 
 enum { CLOCK_SKEW_SEC = 60 };
@@ -157,6 +158,12 @@ static int add_units(const JobView *view, const CopyGroup *group, json_t *job) {
         return 0;
 }
 
+static bool has_data_of(const JobView *view, const CopyManifest *copy, json_t *volumes) {
+        const char *pattern = picture_same_data(view->picture, json_object_iter_key(json_object_iter(volumes)) ?: "");
+
+        return fields_overlap(copy->volumes, volumes) || (pattern && replicas_name_in(copy, pattern));
+}
+
 /* A copy that was made while a clock was ahead must not pass for the newest until that time has come. */
 static int add_rank(const JobView *view, json_t *job) {
         WallUsec highest = 0;
@@ -164,8 +171,8 @@ static int add_rank(const JobView *view, json_t *job) {
         map_foreach (registry_copies(view->registry), entry) {
                 const CopyManifest *copy = &((const RegistryNote *)entry->value)->manifest;
 
-                if (copy->json && copy_is_regular(copy) &&
-                    fields_overlap(copy->volumes, json_object_get(job, "volumes")))
+                if (copy->json && copy_is_regular(copy) && copy_rank(copy) > view->now &&
+                    has_data_of(view, copy, json_object_get(job, "volumes")))
                         highest = max_of(highest, copy_rank(copy));
         }
         return highest > view->now &&
@@ -206,13 +213,18 @@ static bool belongs_on_home(const JobView *view, const CopyGroup *group, const R
         return copy_find_obstacle(&candidate) == COPY_OBSTACLE_NONE;
 }
 
-/* Whether the copy is one of the group's present data. A time in the future must not put the next one off. */
+bool job_may_count(const JobView *view, const RegistryNote *copy) {
+        return copy->manifest.json && copy_is_regular(&copy->manifest) &&
+               registry_machine(view->registry, copy->machine) &&
+               copy->manifest.at <= view->now + (WallUsec)(CLOCK_SKEW_SEC * USEC_PER_SEC);
+}
+
+/* Whether the copy is one of the group's present data. */
 static bool counts_for(const JobView *view, const CopyGroup *group, const RegistryNote *copy) {
         const RegistryMachine *holder = registry_machine(view->registry, copy->machine);
         bool has_any = false;
 
-        if (!copy->manifest.json || !copy_is_regular(&copy->manifest) || !holder ||
-            copy->manifest.at > view->now + (WallUsec)(CLOCK_SKEW_SEC * USEC_PER_SEC))
+        if (!job_may_count(view, copy))
                 return false;
         for (size_t i = 0; i < group->volumes.length; i++) {
                 const char *name = group->volumes.items[i];
@@ -281,22 +293,32 @@ static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
                 return NULL;
         if (transfer->kind == TRANSFER_COPY)
                 return copy_job(view, &group, generations_before(transfer), transfer->to, transfer->reason);
-        job = json_pack("{ss,so,so,ss,ss,sI,sI,sb}", "do", "send", "volumes", generations_before(transfer), "holders",
-                        list_holders(view, &group, transfer->to, false), "copy", transfer->copy, "transfer",
+        job = json_pack("{ss,so,so,ss,ss,sI,sI,sb,sO*}", "do", "send", "volumes", generations_before(transfer),
+                        "holders", list_holders(view, &group, transfer->to, false), "copy", transfer->copy, "transfer",
                         transfer->id, "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index,
-                        "final", transfer->step == STEP_FINISHING);
+                        "final", transfer->step == STEP_FINISHING, "sources", transfer->sources);
         return explain_holders(view, &group, transfer->to, job) < 0 ? NULL : take_ptr(job);
 }
 
-static json_t *aside_job(const JobView *view, const Transfer *transfer) {
+/* The sizes of what is to come from a stored copy, by the names of the volumes that get it. NULL: they are not known. */
+static json_t *list_sizes(const JobView *view, const Transfer *transfer) {
         const RegistryNote *copy = registry_note(registry_copies(view->registry), transfer->from, transfer->copy);
+        json_t *stored = copy ? json_object_get(copy->json, "sizes") : NULL, *sizes = json_copy(stored), *source;
+        const char *name;
+
+        json_object_foreach (transfer->sources, name, source) /* without it, only the check for room is left out */
+                (void)json_object_set(sizes, name, json_object_get(stored, json_as_text(source)));
+        return sizes;
+}
+
+static json_t *aside_job(const JobView *view, const Transfer *transfer) {
         const bool clears = transfer->step == STEP_CLEARING;
 
-        return json_pack("{ss,sI,so,ss+,ss,sO*}", "do", "aside", "generation", (json_int_t)transfer->generation,
+        return json_pack("{ss,sI,so,ss+,ss,so*}", "do", "aside", "generation", (json_int_t)transfer->generation,
                          "volumes", generations_before(transfer), "id", transfer->id,
                          clears ? COPY_REPLACED_SUFFIX : COPY_ASIDE_SUFFIX, "reason",
                          copy_reason_names[clears ? COPY_REPLACED : COPY_SET_ASIDE], "sizes",
-                         clears && copy ? json_object_get(copy->json, "sizes") : NULL);
+                         clears ? list_sizes(view, transfer) : NULL);
 }
 
 /* Data goes back only where its volume's record is again what it was. */
@@ -356,6 +378,24 @@ static json_t *without_removed(const JobView *view, json_t *manifest) {
         return rest;
 }
 
+/* The copies of instances that hold the same data are one history. So each of their volumes is listed by one name. */
+static int unify_names(const JobView *view, json_t *manifest) {
+        json_auto_t *unified = json_object();
+        json_t *generation;
+        const char *name;
+
+        json_object_foreach (json_object_get(manifest, "volumes"), name, generation) {
+                const char *pattern = picture_pattern_of_volume(view->picture, name);
+                _cleanup_free_ char *common = strdup(pattern ?: name);
+
+                if (common && pattern)
+                        common[strcspn(common, SAME_DATA_ANY)] = '0';
+                if (json_object_set(unified, common, generation) < 0)
+                        return -ENOMEM;
+        }
+        return json_object_set(manifest, "volumes", unified) < 0 ? -ENOMEM : 0;
+}
+
 static bool is_in_use(const JobView *view, const CopyManifest *copy) {
         map_foreach (registry_transfers(view->registry), entry) {
                 const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
@@ -366,13 +406,24 @@ static bool is_in_use(const JobView *view, const CopyManifest *copy) {
         return false;
 }
 
+static bool is_replaced_by_any_instance(const JobView *view, const CopyManifest *copy, const char *pattern) {
+        const RegistryNote *best = replicas_best_copy(view->registry, pattern);
+
+        return best && registry_can_use_copies(registry_machine(view->registry, best->machine)) &&
+               !str_equals(best->machine, view->machine) && copy_rank(&best->manifest) > copy_rank(copy) &&
+               json_object_size(best->manifest.volumes) >= json_object_size(copy->volumes);
+}
+
 /* A copy on the volumes' own home is no replacement. */
 static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy) {
         const char *name = json_object_iter_key(json_object_iter(copy->volumes));
+        const char *pattern = picture_pattern_of_volume(view->picture, name);
         const RegistryNote *best = registry_best_copy(view->registry, name, false);
         const RegistryMachine *holder = best ? registry_machine(view->registry, best->machine) : NULL;
         const RegistryVolume *volume = registry_volume(view->registry, name);
 
+        if (pattern)
+                return is_replaced_by_any_instance(view, copy, pattern);
         return holder && registry_can_use_copies(holder) && !str_equals(holder->id, view->machine) && volume &&
                !str_equals(holder->id, volume->record.machine) && copy_rank(&best->manifest) > copy_rank(copy) &&
                copy_covers(&best->manifest, copy);
@@ -393,7 +444,8 @@ json_t *job_for_thinning(const JobView *view, json_t *copies, const json_t *spar
 
                 if (rest && json_object_size(json_object_get(rest, "volumes")) == 0 && !is_in_use(view, &whole))
                         (void)json_array_append_new(unneeded, json_string(whole.id));
-                count += copy_manifest_read(rest, &manifests[count]) >= 0;
+                if (rest && unify_names(view, rest) == 0)
+                        count += copy_manifest_read(rest, &manifests[count]) >= 0;
         }
         for (size_t i = 0; i < count; i++) {
                 const CopyManifest *copy = &manifests[i];

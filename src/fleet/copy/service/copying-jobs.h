@@ -32,3 +32,6 @@ int job_rank_holders(const JobView *view, json_t *job);
 /* The deletion of those of the machine's `copies` (ID → manifest) that nobody needs. `spared` is an array of IDs.
  * NULL: there are none. */
 json_t *job_for_thinning(const JobView *view, json_t *copies, const json_t *spared);
+
+/* Whether the copy can put the next one off: it is regular, its machine is known, and its time is not in the future. */
+bool job_may_count(const JobView *view, const RegistryNote *copy);

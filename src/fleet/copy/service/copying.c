@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "fleet/copy/service/copying-jobs.h"
 #include "fleet/copy/service/copying-pauses.h"
+#include "fleet/copy/service/copying-replicas.h"
 #include "fleet/copy/service/copying-standby.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
@@ -58,7 +59,8 @@ typedef struct Task {
         JobState state;
         unsigned failures;
         Usec not_before, due_since, reported;
-        Usec holder_left; /* of a schedule: since when the newest copy's machine is away; 0: it is not */
+        Usec holder_left;     /* of a schedule: since when the newest copy's machine is away; 0: it is not */
+        Usec reluctant_since; /* of a schedule: since when it is due with TURN_RELUCTANT; 0: it is not */
 } Task;
 
 struct Copying {
@@ -456,16 +458,38 @@ static bool has_holder(const json_t *job) {
         return json_array_size(json_object_get(job, "holders")) > 0;
 }
 
-static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup *group) {
+/* Changes of health and of roles bring no round, so an instance that waits for its turn looks again. */
+static Usec time_to_copy_replica(Task *task, const JobView *view, const Replicas *replicas, ReplicaTurn turn) {
+        const Usec now = task->copying->now, left = replica_time_to_copy(view, replicas, task->every);
+
+        if (left > 0 || turn != TURN_RELUCTANT)
+                task->reluctant_since = 0;
+        if (left > 0 || turn == TURN_OF_THIS)
+                return left;
+        if (turn == TURN_OF_OTHER)
+                return LOOK_SEC * USEC_PER_SEC;
+        task->reluctant_since = task->reluctant_since ?: now;
+        return now < task->reluctant_since + WARM_UP_SEC * USEC_PER_SEC ? LOOK_SEC * USEC_PER_SEC : 0;
+}
+
+/* `volume` is one of the group's, from a unit with CopyEvery=. */
+static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup *group, const char *volume) {
         _cleanup_free_ char *key = registry_group_key(REGISTRY_JOB_SCHEDULE, group);
         Task *task = key && job_group_is_here(view, group) ? want_task(copying, key, 0) : NULL;
+        _cleanup_replicas_ Replicas replicas = {0};
         json_auto_t *job = NULL;
+        ReplicaTurn turn;
         Usec left;
 
-        if (!task || task->running)
+        if (!task || replicas_find(view->registry, view->picture, volume, &replicas) < 0)
+                return;
+        turn = replicas.pattern ? replica_turn(view, &replicas, volume) : TURN_OF_THIS;
+        if (task->running && turn == TURN_OF_OTHER && replicas_of_volume(&replicas, volume)->roles > 0)
+                task->wanted = false; /* it has taken over during its copy, and must not be paused now */
+        if (task->running)
                 return;
         task->every = group->every;
-        left = time_to_copy(task, view, group);
+        left = replicas.pattern ? time_to_copy_replica(task, view, &replicas, turn) : time_to_copy(task, view, group);
         if (left > 0) { /* also after a copy that somebody has asked for */
                 json_decref(take_ptr(task->report));
                 task->failures = 0;
@@ -495,7 +519,7 @@ static void tend_schedules(Copying *copying, const JobView *view) {
                         continue;
                 (void)string_list_add_all(&seen, &group.volumes); /* at worst a group is looked at twice */
                 if (group.every > 0)
-                        tend_schedule(copying, view, &group);
+                        tend_schedule(copying, view, &group, name);
         }
 }
 
