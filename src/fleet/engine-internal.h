@@ -111,6 +111,9 @@ void engine_weigh_roles(const Engine *engine, Picture *picture);
 /* engine-volumes.c: gives volumes their homes. -ENOMEM. */
 int engine_tend_volumes(Engine *engine, const Picture *picture);
 
+/* engine-replicas.c: lets an instance with SameData= start empty once its machine has been removed. -ENOMEM. */
+int engine_replace_replicas(Engine *engine, const Picture *picture);
+
 /* Whether the cluster uses volumes at all. Until it does, nothing is written of them. */
 bool engine_has_volumes(const Engine *engine);
 

@@ -120,7 +120,7 @@ static bool lease_is_free(const Engine *engine) {
 
 /* An older engine gives volumes no homes, and would move their units to machines where they can only wait. It would also
  * split groups, leave trials without a verdict, place units where their paths are missing, stop those with newer routes, recover nothing,
- * and leave work on ill machines. */
+ * leave work on ill machines, and not know which volumes hold the same data. */
 static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
@@ -129,7 +129,8 @@ static bool lease_is_outdated(const Engine *engine) {
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
         if (machine->record.applications >= APPLICATIONS_ROLES)
-                return engine->cluster->picture.with_passthrough > 0 || registry_has_ill_machine(engine->registry);
+                return engine->cluster->picture.with_passthrough > 0 || engine->cluster->picture.with_same_data > 0 ||
+                       registry_has_ill_machine(engine->registry);
         if (machine->record.applications >= APPLICATIONS_KEYS)
                 return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0 || engine->cluster->picture.with_guards > 0;
         return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));
@@ -396,7 +397,7 @@ static void engine_make_plan(Engine *engine) {
         if (r >= 0 && picture->drain_moves && schedule_order_drains(picture, engine->moving))
                 engine->dirty = engine->stops_data = true;
         if (r >= 0)
-                r = engine_tend_volumes(engine, picture);
+                r = engine_tend_volumes(engine, picture) ?: engine_replace_replicas(engine, picture);
         if (r >= 0)
                 r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture) ?: engine_tend_network(engine, picture);
         if (r < 0 || engine_tend_recoveries(engine, picture) < 0 || engine_relieve(engine, picture) < 0)

@@ -29,7 +29,7 @@ fleet_sources = files(
   'engine-network.c',
   'engine-recovery.c',
   'engine-relief.c',
-  'engine-rollback.c',
+  'engine-replicas.c', 'engine-rollback.c',
   'engine-runs.c',
   'engine-transfers.c',
         'engine-volumes.c',

@@ -14,6 +14,7 @@ enum { MEMBERS_FOR_FAILOVER = 3 }; /* of fewer, only one votes */
 /* What fleet's keys say about a machine. */
 typedef struct Holdings {
         Buffer volumes;   /* whose home it is */
+        Buffer replicas;  /* the same, if other instances are meant to hold the same data */
         Buffer former;    /* the volumes that were recovered elsewhere, and whose old data it has not set aside yet */
         Buffer leftovers; /* IDs of its copies with data that was replaced or set aside */
         Buffer copies;    /* the volumes of its other copies, each with their number */
@@ -24,6 +25,7 @@ typedef struct Holdings {
 
 static void holdings_deinit(Holdings *holdings) {
         buffer_deinit(&holdings->volumes);
+        buffer_deinit(&holdings->replicas);
         buffer_deinit(&holdings->former);
         buffer_deinit(&holdings->leftovers);
         buffer_deinit(&holdings->copies);
@@ -39,20 +41,37 @@ void departure_deinit(Departure *departure) {
 
 /* ---- what the machine has ---- */
 
-static int list_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Buffer *names,
+/* A machine's last reports outlast it. */
+static bool has_same_data(const Keys *reports, const char *name) {
+        for (size_t i = 0; i < reports->values.length; i++) {
+                const bool is_meant = str_equals(strrchr(reports->paths.items[i], '/') + 1, name);
+                json_auto_t *report = is_meant ? json_loads(reports->values.items[i], 0, NULL) : NULL;
+
+                if (json_flag(report, "sameData"))
+                        return true;
+        }
+        return false;
+}
+
+static int list_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Holdings *holdings,
                         Error *error) {
-        _cleanup_keys_ Keys volumes = {0};
+        const Key own = key_in(key_in(key_in(prefix, "machines").text, id).text, FLEET_REPORTS_KEY);
+        _cleanup_keys_ Keys volumes = {0}, reports = {0};
         int r = system_get(system, STORE_HERE, key_in(prefix, FLEET_VOLUMES_KEY).text, freshness, &volumes, error);
 
+        if (r < 0 || volumes.values.length == 0)
+                return r;
+        r = system_get(system, STORE_HERE, own.text, freshness, &reports, error);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < volumes.values.length; i++) {
                 json_auto_t *volume = json_loads(volumes.values.items[i], 0, NULL);
+                const char *name = json_text(volume, "name");
 
                 if (str_equals(json_text(volume, "machine"), id))
-                        text_list(names, json_text(volume, "name"));
+                        text_list(has_same_data(&reports, name) ? &holdings->replicas : &holdings->volumes, name);
         }
-        return buffer_failed(names);
+        return buffer_failed(&holdings->volumes) ?: buffer_failed(&holdings->replicas);
 }
 
 static int list_former_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Buffer *names,
@@ -201,7 +220,7 @@ static int read_holdings(System *system, Freshness freshness, const char *id, bo
         if (r < 0)
                 return r;
         for (size_t i = 0; i < prefixes.length; i++) {
-                r = list_volumes(system, freshness, prefixes.items[i], id, &holdings->volumes, error);
+                r = list_volumes(system, freshness, prefixes.items[i], id, holdings, error);
                 if (r < 0)
                         return r;
                 r = list_former_volumes(system, freshness, prefixes.items[i], id, &holdings->former, error);
@@ -278,6 +297,11 @@ int departure_describe(System *system, const Census *census, const Machine *mach
                                    "Its services without data start again on other machines, if they can run there.");
         if (buffer_length(&holdings.volumes) > 0)
                 describe_volumes(label, text_of(&holdings.volumes), is_running, departure);
+        if (buffer_length(&holdings.replicas) > 0)
+                departure_add_line(&departure->facts,
+                                   "Other instances hold the same data as %s. As soon as one of them works and a "
+                                   "machine fits, the instance from %s starts there, empty. Its files stay on %s.",
+                                   text_of(&holdings.replicas), label, label);
         if (buffer_length(&holdings.former) > 0)
                 departure_add_line(&departure->loss,
                                    "The cluster would lose the data that %s had before the recovery of %s. It may have "
@@ -291,8 +315,9 @@ int departure_describe(System *system, const Census *census, const Machine *mach
         if (leaves_one_voter && holdings.has_recovery)
                 departure_add_line(&departure->risk,
                                    "Automatic recovery stops until the cluster has three voters again.");
-        departure->strands_data = buffer_length(&holdings.volumes) > 0 || buffer_length(&holdings.leftovers) > 0 ||
-                                  holdings.has_last_copy || buffer_length(&holdings.images) > 0;
+        departure->strands_data = buffer_length(&holdings.volumes) > 0 || buffer_length(&holdings.replicas) > 0 ||
+                                  buffer_length(&holdings.leftovers) > 0 || holdings.has_last_copy ||
+                                  buffer_length(&holdings.images) > 0;
         return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fleet/api/recovery.h"
+#include "fleet/registry/same-data.h"
 #include "fleet/schedule/teams.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/validate.h"
@@ -15,7 +16,8 @@ void volume_wait_deinit(VolumeWait *wait) {
 }
 
 /* Appends the verdict in words. */
-static int judge_name(const Registry *registry, const char *name, Buffer *why, VolumeVerdictKind *ret) {
+static int judge_name(const Registry *registry, const Picture *picture, const char *name, Buffer *why,
+                      VolumeVerdictKind *ret) {
         const RegistryVolume *known = registry_volume(registry, name);
         _cleanup_volume_case_ VolumeCase volume = {0};
         Error error = ERROR_NONE;
@@ -28,7 +30,7 @@ static int judge_name(const Registry *registry, const char *name, Buffer *why, V
                 *ret = VERDICT_ASKING;
                 return buffer_printf(why, "volume %s has no home yet", name);
         }
-        if (registry_volume_case(registry, known, &volume) < 0)
+        if (registry_volume_case(registry, known, &volume) < 0 || replicas_amend_case(registry, picture, &volume) < 0)
                 return -ENOMEM;
         *ret = volume_judge(&volume).kind;
         volume_describe(&volume, *ret, why);
@@ -53,7 +55,7 @@ int fleet_volume_wait(const Registry *registry, const Picture *picture, const Pi
                 VolumeVerdictKind kind;
 
                 buffer_clear(&why);
-                if (judge_name(registry, names->items[i], &why, &kind) < 0)
+                if (judge_name(registry, picture, names->items[i], &why, &kind) < 0)
                         return -ENOMEM;
                 if (i > 0 && kind <= wait.kind)
                         continue;
@@ -124,6 +126,10 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
                 return -EINVAL;
         key = unit_new_form(&requirements);
         older = key ? fleet_name_below(api->registry, level_of_new_form(&requirements)) : NULL;
+        if (!older && unit_newest_key(&requirements)) {
+                key = unit_newest_key(&requirements);
+                older = fleet_name_below(api->registry, APPLICATIONS_SAME_DATA);
+        }
         if (older)
                 return error_set(error, -EINVAL,
                                  "%s has %s, and machine %s runs a release that does not know that. Upgrade all "

@@ -4,6 +4,7 @@
 #include "fleet/api/copies.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/same-data.h"
 #include "fleet/volume/describe.h"
 
 static void write_text(JsonWriter *json, const char *key, Buffer *text) {
@@ -97,7 +98,7 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
         const VolumeWitness *home;
         VolumeVerdictKind kind;
 
-        if (registry_volume_case(registry, known, &volume) < 0)
+        if (registry_volume_case(registry, known, &volume) < 0 || replicas_amend_case(registry, picture, &volume) < 0)
                 return -ENOMEM;
         kind = volume_judge(&volume).kind;
         home = volume_witness(&volume, known->record.machine);

@@ -28,6 +28,8 @@ static json_t *find_or_add_entry(Survey *survey, const DirectoryUnit *unit, cons
                 (void)json_object_set_new(survey->roles, key,
                                           json_pack("{s:s, s:s, s:[], s:[]}", "unit", unit->name, "check", role->check,
                                                     "holders", "vacantIn"));
+        if (key && role->is_for_status) /* without it, the vacancy only counts as an outage */
+                (void)json_object_set(json_object_get(survey->roles, key), "forStatus", json_true());
         return key ? json_object_get(survey->roles, key) : NULL;
 }
 

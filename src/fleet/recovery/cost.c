@@ -7,6 +7,7 @@
 #include "fleet/copy/keep.h"
 #include "fleet/recovery/choice.h"
 #include "fleet/registry/runs.h"
+#include "fleet/registry/same-data.h"
 #include "fleet/schedule/roles.h"
 
 enum { PULSE_SEC = 8, DEFAULT_TTL_SEC = 30 }; /* what "Failover" in a registration stands for */
@@ -48,12 +49,14 @@ static bool has_other_instance(const Loss *loss, const char *name) {
 
 /* A person can also recover from a copy that lacks some of the group's volumes, so each is looked at by itself. */
 static uint64_t find_lost_seconds(const Loss *loss, const CopyGroup *group, const char *volume) {
+        const char *pattern = picture_same_data(loss->picture, volume);
         Usec age = USEC_INFINITY;
 
         map_foreach (registry_copies(loss->registry), entry) {
                 const RegistryNote *copy = entry->value;
+                const char *name = pattern ? replicas_name_in(&copy->manifest, pattern) : volume;
 
-                if (json_object_get(copy->manifest.volumes, volume) && copy_is_regular(&copy->manifest) &&
+                if (name && json_object_get(copy->manifest.volumes, name) && copy_is_regular(&copy->manifest) &&
                     survives(loss, copy->machine))
                         age = min_of(age, copy_age(&copy->manifest, loss->now));
         }
@@ -85,12 +88,46 @@ static int judge_data(const Loss *loss, const CopyGroup *group, ForecastRow *row
         return row->to && row->reason ? 0 : -ENOMEM;
 }
 
+/*
+ * Returns false if no instance that works is left. An instance may confirm a write once one other has it, so the loss
+ * of several at once may cost what only these had.
+ */
+static bool judge_replicas(const Loss *loss, const Replicas *replicas, Cost *cost) {
+        const PictureUnit *unit = replicas->items[0].unit;
+        size_t left = 0, lost = 0;
+        bool loses_role = false;
+
+        replicas_foreach(replicas, replica) {
+                const bool is_lost = replica->home && !survives(loss, replica->home);
+
+                left += replica->works && !is_lost;
+                lost += is_lost;
+                loses_role |= is_lost && replica->roles > 0;
+        }
+        if (left == 0)
+                return false;
+        cost->relies_on_role = lost > 1;
+        if (!unit_networking_main_role(&unit->requirements->networking))
+                return true;
+        if (schedule_role_fate(loss->picture, unit, loss->machines) == ROLE_ENDS)
+                cost->outage = OUTAGE_MACHINE;
+        else if (loses_role)
+                cost->outage = OUTAGE_ROLE;
+        return true;
+}
+
 static int judge_row(const Loss *loss, const RegistryUnit *unit, ForecastRow *row, Cost *cost) {
         _cleanup_copy_group_ CopyGroup group = {0};
+        _cleanup_replicas_ Replicas replicas = {0};
 
         if (row->homeless && copy_group_of_unit(loss->picture, row->unit, &group) < 0)
                 return -ENOMEM;
-        if (group.volumes.length > 0 && group.recover_after == 0 &&
+        if (group.volumes.length > 0 &&
+            replicas_find(loss->registry, loss->picture, group.volumes.items[0], &replicas) < 0)
+                return -ENOMEM;
+        if (replicas.pattern && judge_replicas(loss, &replicas, cost))
+                return 0;
+        if (group.volumes.length > 0 && group.recover_after == 0 && !replicas.pattern &&
             schedule_role_fate(loss->picture, picture_unit(loss->picture, row->unit), loss->machines) != ROLE_ENDS) {
                 cost->outage = OUTAGE_ROLE;
                 cost->relies_on_role = true;

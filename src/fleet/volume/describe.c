@@ -90,7 +90,12 @@ static void describe_home(const VolumeCase *volume, const char *verb, Buffer *to
 static void describe_choice(const VolumeCase *volume, Buffer *to) {
         if (list_machines(volume, has_data, ". There is data on ", to) > 0)
                 (void)buffer_printf(to, ": \"faering volume adopt %s MACHINE\" uses it", shell_word(volume->name).text);
-        if (volume->has_copy)
+        if (volume->is_spare)
+                (void)buffer_printf(to,
+                                    ". Another instance has the same data, and \"faering volume abandon %s\" lets this "
+                                    "one start empty",
+                                    shell_word(volume->name).text);
+        else if (volume->has_copy)
                 (void)buffer_printf(to, ". \"faering volume recover %s\" starts from a copy",
                                     shell_word(volume->name).text);
         else
@@ -98,8 +103,21 @@ static void describe_choice(const VolumeCase *volume, Buffer *to) {
                                     shell_word(volume->name).text);
 }
 
+static void describe_spare_away(const VolumeCase *volume, Buffer *to) {
+        if (volume_witness(volume, volume->record->machine))
+                (void)buffer_append_string(to, ", which is away. Another instance has the same data. If you remove "
+                                               "that machine, this instance starts empty on another");
+        else
+                (void)buffer_append_string(to, ", which was removed from the cluster. Another instance has the same "
+                                               "data, so this one starts empty as soon as a machine can take it");
+}
+
 static void describe_away(const VolumeCase *volume, Buffer *to) {
         describe_home(volume, "is on", to);
+        if (volume->is_spare) {
+                describe_spare_away(volume, to);
+                return;
+        }
         (void)buffer_append_string(to, volume_witness(volume, volume->record->machine)
                                                ? ", which is away. Bring that machine back"
                                                : ", which was removed from the cluster. Let that machine join again");

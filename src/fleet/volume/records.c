@@ -164,6 +164,8 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
                 json_field_string(&json, "problem", report->problem);
         if (report->fence.ttl_sec > 0)
                 write_fence(&json, &report->fence);
+        if (report->has_same_data)
+                json_field_bool(&json, "sameData", true);
         if (report->harm != VOLUME_UNHARMED)
                 json_field_string(&json, "harm", volume_harm_names[report->harm]);
         json_end_object(&json);
@@ -174,7 +176,8 @@ int volume_report_read(const char *text, VolumeReport *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
         size_t content = json_word(object, "content", content_names, ARRAY_SIZE(content_names));
         const size_t harm = json_word(object, "harm", volume_harm_names, VOLUME_HARMS);
-        VolumeReport report = {.harm = harm == VOLUME_HARMS ? VOLUME_UNHARMED : (VolumeHarm)harm};
+        VolumeReport report = {.harm = harm == VOLUME_HARMS ? VOLUME_UNHARMED : (VolumeHarm)harm,
+                               .has_same_data = json_flag(object, "sameData")};
 
         if (content == ARRAY_SIZE(content_names) || !read_number(object, "asked", INT64_MAX, &report.asked) ||
             !read_number(object, "mark", VOLUME_GENERATION_MAX, &report.found.mark) ||
