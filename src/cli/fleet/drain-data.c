@@ -10,6 +10,7 @@
 #include "client/context/context.h"
 #include "client/fleet/copies.h"
 #include "client/fleet/names.h"
+#include "client/fleet/same-data.h"
 #include "cluster/rules/roster.h"
 
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC)
@@ -90,7 +91,9 @@ static int put_only_holder_last(const json_t *volume, json_t *targets) {
         return 0;
 }
 
-static int order_move(FleetGroup *group, const json_t *volume, const char *named, json_t **ret_transfer) {
+/* Leaves `ret_transfer` alone if the volume cannot move, but other instances outside of `machines` have its data. */
+static int order_move(FleetGroup *group, const json_t *volume, const StringList *machines, const char *named,
+                      json_t **ret_transfer) {
         json_auto_t *targets = named ? json_pack("[{s:s}]", "id", named) : json_array();
         _cleanup_buffer_ Buffer reasons = BUFFER_INIT;
         int code = named ? 0 : drain_list_targets(group, targets);
@@ -115,6 +118,8 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
                 (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(json_text(target, "id")).text,
                                     refusal.text);
         }
+        if (volume_is_spare(volume, machines))
+                return 0;
         return fleet_fail(
                 group, "volume %s cannot move:%s", json_text(volume, "name"),
                 json_array_size(targets) > 0
@@ -188,9 +193,15 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
                 return -1;
         if (!json_object_get(volume, "copies"))
                 return fleet_fail(group, "volume %s cannot move: " COPIES_UNKNOWN, json_text(volume, "name"));
-        code = order_move(group, volume, target, &transfer);
+        code = order_move(group, volume, machines, target, &transfer);
         if (code != 0)
                 return code;
+        if (!transfer) {
+                printf("%s stays, as no other machine can take its instance. The other instances have the same data, "
+                       "and this one starts empty on a new machine once %s has left the cluster.\n",
+                       json_text(volume, "name"), fleet_place_label(volume).text);
+                return 0;
+        }
         copies_join(json_object_get(transfer, "volumes"), &name);
         printf("Moving %s to %s\n", buffer_string(&name) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
         if (copies_go_only_to(volume, json_text(transfer, "to")))
@@ -299,7 +310,7 @@ static void find_global_data(FleetGroup *group, json_t *by_machine) {
 
 static void print_left_on(const json_t *volumes, const json_t *global, const StringList *machines, const char *id) {
         json_auto_t *homes = json_object(), *unused = json_object(), *only = json_object(), *older = json_object(),
-                    *leftovers = json_object();
+                    *leftovers = json_object(), *spare = json_object();
         const json_t *volume, *item;
         size_t i, k;
 
@@ -308,7 +319,7 @@ static void print_left_on(const json_t *volumes, const json_t *global, const Str
                 const bool is_home = str_equals(json_text(volume, "machine"), id);
 
                 if (is_home)
-                        (void)json_object_set(homes, name, json_true());
+                        (void)json_object_set(volume_is_spare(volume, machines) ? spare : homes, name, json_true());
                 json_array_foreach (json_object_get(volume, "dataOn"), k, item)
                         if (!is_home && str_equals(json_text(item, "machine"), id))
                                 (void)json_object_set(unused, name, json_true());
@@ -316,15 +327,18 @@ static void print_left_on(const json_t *volumes, const json_t *global, const Str
                         if (str_equals(json_text(item, "machine"), id) && copies_is_leftover(item))
                                 (void)json_object_set(leftovers, json_text(item, "id"), json_true());
                         else if (str_equals(json_text(item, "machine"), id))
-                                (void)json_object_set(copies_spare(volume, machines) ? older : only, name, json_true());
+                                (void)json_object_set(copies_spare(volume, machines) ? older : only,
+                                                      volume_title(volume), json_true());
         }
-        printf(json_object_size(homes) + json_object_size(unused) + json_object_size(only) + json_object_size(older) +
-                                       json_object_size(leftovers) + json_object_size(global) ==
+        printf(json_object_size(homes) + json_object_size(spare) + json_object_size(unused) + json_object_size(only) +
+                                       json_object_size(older) + json_object_size(leftovers) +
+                                       json_object_size(global) ==
                                0
                        ? "No volume and no copy is left on %s\n"
                        : "Left on %s:\n",
                fleet_machine_label(id).text);
         print_list("the volumes", homes);
+        print_list("volumes whose data other instances have, too", spare);
         print_list("the data that these global services have there, which never moves", global);
         print_list("the only copies, apart from their home, of", only);
         print_list("copies, of which another machine has one too, of", older);

@@ -8,6 +8,7 @@
 #include "client/fleet/costs.h"
 #include "client/fleet/images.h"
 #include "client/fleet/names.h"
+#include "client/fleet/same-data.h"
 
 static void write_machine(const Cell *cell) {
         cell_put(cell, *json_as_text(cell->value) ? fleet_machine_label(json_as_text(cell->value)).text : "-");
@@ -66,10 +67,10 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
         json_array_foreach(json_object_get(loss, "machines"), i, item)
                 (void)string_list_add(&lost, json_string_value(item) ?: "");
         json_array_foreach(volumes, i, item) {
-                bool is_home = string_list_contains(&lost, json_text(item, "machine"));
+                bool is_home = string_list_contains(&lost, json_text(item, "machine")) && !volume_is_spare(item, &lost);
 
-                if (is_home || copies_depend_on(item, &lost))
-                        (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", json_text(item, "name"), "loses",
+                if ((is_home || copies_depend_on(item, &lost)) && !json_find(found, "name", volume_title(item)))
+                        (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", volume_title(item), "loses",
                                                                      is_home ? "home" : "copy", "copy", copies_spare(item, &lost)));
         }
         return found;

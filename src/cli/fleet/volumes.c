@@ -116,7 +116,7 @@ int fleet_describe_confirmation(FleetGroup *group, const json_t *volume, Buffer 
                             json_text(volume, "unasked"));
         if (fleet_volume_needs_offsite(group, volume))
                 (void)buffer_printf(facts, "\n" FLEET_OFFSITE_FIRST, name);
-        else if (!has_data && !fleet_volume_lacks_data(volume))
+        else if (!has_data && !fleet_volume_lacks_data(volume) && !json_flag(volume, "readyElsewhere"))
                 (void)buffer_printf(facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
                                     shell_word(name).text);
         if (has_data)

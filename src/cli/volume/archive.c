@@ -121,7 +121,8 @@ static int export_stored(FleetGroup *group, const json_t *volume, const char *wh
         (void)buffer_append_byte(&facts, '.');
         volume_warn_of_copy(copy, &facts);
         (void)fprintf(stderr, "Exporting %s\n", buffer_string(&facts) ?: "");
-        return download(group, json_text(volume, "name"), json_text(copy, "machine"), json_text(copy, "id"), fd, path);
+        return download(group, volume_name_in_copy(volume, copy), json_text(copy, "machine"), json_text(copy, "id"), fd,
+                        path);
 }
 
 static int export_present(FleetGroup *group, const json_t *volume, int fd, const char *path) {
@@ -138,9 +139,23 @@ static int export_present(FleetGroup *group, const json_t *volume, int fd, const
                 return code;
         if (*json_text(transfer, "problem"))
                 fleet_complain(group, "warning: %s", json_text(transfer, "problem"));
+        if (volume_has_same_data(volume)) /* fleet has chosen the instance */
+                name = json_item(json_object_get(transfer, "volumes"), 0);
         code = download(group, name, json_text(transfer, "to"), json_text(transfer, "copy"), fd, path);
         discard(group, json_text(transfer, "copy"));
         return code;
+}
+
+/* A title stands for all volumes of an instance, and an archive has only one. */
+static int check_is_one(FleetGroup *group, const json_t *volume, const char *given) {
+        const json_t *names = json_object_get(volume, "group");
+        _cleanup_buffer_ Buffer list = BUFFER_INIT;
+
+        if (str_equals(json_text(volume, "name"), given) || json_array_size(names) <= 1)
+                return 0;
+        copies_join(names, &list);
+        return fleet_fail(group, "each instance of %s has several volumes. Name one of them: %s", given,
+                          buffer_string(&list) ?: "");
 }
 
 int volume_verb_export(void *group, VerbCall *call) {
@@ -161,7 +176,8 @@ int volume_verb_export(void *group, VerbCall *call) {
                 return call->exit_code;
         path = output && !str_equals(output, "-") && !(caller_get() && str_equals(output, "/dev/stdout")) ? output
                                                                                                           : NULL;
-        code = volume_command_find_copies(group, &command) ?: open_output(group, path, &fd);
+        code = volume_command_find_data(group, &command)
+                       ?: check_is_one(group, command.volume, call->arguments.items[0]) ?: open_output(group, path, &fd);
         if (code != 0)
                 return code;
         code = when ? export_stored(group, command.volume, when, fd, path)
@@ -183,6 +199,11 @@ static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
         if (!isatty(*ret_fd))
                 return 0;
         return fleet_refuse(group, "an archive is not read from a terminal; name a file, or redirect the input");
+}
+
+/* The volume need not exist yet. */
+static const char *name_of(const VolumeCommand *command) {
+        return command->volume ? json_text(command->volume, "name") : command->arguments->items[0];
 }
 
 /* Sets the order's "machine", unless --to has. */
@@ -211,7 +232,7 @@ static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order
 /* Lists the volumes that the archive replaces: this one, and those inside it. Refuses what the rewind would refuse
  * only after the upload. */
 static int list_replaced(FleetGroup *group, const VolumeCommand *command, const char *machine, json_t *names) {
-        const char *name = command->arguments->items[0], *home = json_text(command->volume, "machine");
+        const char *name = name_of(command), *home = json_text(command->volume, "machine");
         const json_t *other, *under_way = fleet_transfer_of(command->volume, NULL);
         size_t i;
 
@@ -240,7 +261,7 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
 
 /* A machine can have files of a volume that fleet does not know yet. If it has none, nothing is asked. */
 static int confirm_import(FleetGroup *group, const VolumeCommand *command, const char *machine, const json_t *names) {
-        const char *name = command->arguments->items[0], *home = json_text(command->volume, "machine");
+        const char *name = name_of(command), *home = json_text(command->volume, "machine");
         json_auto_t *request = json_pack("{s:s, s:s}", "do", "look", "volume", name), *found = NULL;
         _cleanup_volume_plan_ VolumePlan shown = {0};
         int code = archive_ask(group, machine, request, &found);
@@ -251,20 +272,24 @@ static int confirm_import(FleetGroup *group, const VolumeCommand *command, const
         volume_name_several(names, volume_plan_loss(&shown));
         (void)buffer_printf(volume_plan_loss(&shown), " on %s with those of the archive.",
                             fleet_machine_label(machine).text);
+        if (volume_has_same_data(command->volume))
+                (void)buffer_printf(volume_plan_loss(&shown), " So it does in all other instances of %s.",
+                                    volume_title(command->volume));
         if (json_flag(found, "hasFiles"))
                 (void)buffer_append_string(&shown.facts, "\nWhat is there now is kept as a copy.");
         if (*home && !str_equals(home, machine))
                 (void)buffer_printf(&shown.facts, "\nThe data on %s stays there, and is no longer used.",
                                     fleet_place_label(command->volume).text);
-        volume_name_units(command->all, names, "stop meanwhile", volume_plan_downtime(&shown));
+        volume_name_units(command->all, json_object_get(command->volume, "sameData") ?: names, "stop meanwhile",
+                          volume_plan_downtime(&shown));
         return volume_plan_ask(group, &shown, "Go on?", command->yes);
 }
 
 /* `ret_replaced` gets the ID of the copy with the old files, if there were any. The caller frees it. */
 static int put_in_place(FleetGroup *group, const json_t *order, char **ret_replaced) {
         const char *name = json_text(order, "name"), *copy = json_text(order, "copy");
+        const json_t *replaced;
         json_auto_t *listed = discard_order(copy), *plan = NULL, *checked = NULL, *transfer = NULL, *all = NULL;
-        _cleanup_free_ char *replaced = NULL;
         int code = await_listed(group, listed, &plan) ?: volume_order_check(group, order, &checked);
 
         if (*json_text(checked, "cannotRun"))
@@ -278,9 +303,9 @@ static int put_in_place(FleetGroup *group, const json_t *order, char **ret_repla
         code = volume_wait_ready(group, json_object_get(transfer, "volumes")) ?: fleet_get_volumes(group, &all);
         if (code != 0)
                 return code;
-        replaced = str_printf("%s-replaced", json_text(transfer, "id"));
-        if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
-                *ret_replaced = take_ptr(replaced);
+        replaced = copies_find_replaced(fleet_find_volume(all, name), transfer);
+        if (replaced)
+                *ret_replaced = strdup(json_text(replaced, "id"));
         return 0;
 }
 
@@ -338,7 +363,7 @@ int volume_set_aside(FleetGroup *group, const json_t *volume) {
 }
 
 static int import(FleetGroup *group, const VolumeCommand *command, char *target, int fd, const char *path) {
-        const char *name = command->arguments->items[0];
+        const char *name = name_of(command);
         json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
         json_auto_t *names = json_array();
         _cleanup_free_ char *replaced = NULL;
@@ -355,7 +380,9 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
         if (replaced)
                 printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
         /* A new volume's services may still wait for other volumes. */
-        return *json_text(command->volume, "machine") ? volume_wait_started(group, names) : 0;
+        if (!*json_text(command->volume, "machine"))
+                return 0;
+        return volume_wait_started(group, json_object_get(command->volume, "sameData") ?: names);
 }
 
 int volume_verb_import(void *group, VerbCall *call) {
@@ -383,8 +410,8 @@ int volume_verb_import(void *group, VerbCall *call) {
         code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all);
         if (code != 0)
                 return code;
-        command.volume = fleet_find_volume(command.all, name);
+        command.volume = fleet_find_volume(command.all, name) ?: volume_find_by_title(command.all, name);
         if (command.volume && !json_object_get(command.volume, "copies"))
                 return fleet_fail(group, COPIES_UNKNOWN);
-        return import(group, &command, target, fd, path);
+        return check_is_one(group, command.volume, name) ?: import(group, &command, target, fd, path);
 }

@@ -55,7 +55,10 @@ static void complain_of_unknown(FleetGroup *group, const json_t *all, const char
                                name, group->program);
 }
 
-static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
+/* Each includes the ones before it. */
+typedef enum Search { FIND_VOLUME, FIND_TITLE, FIND_LONE } Search;
+
+static int find(FleetGroup *group, Search search, VolumeCommand *command) {
         char *name = command->arguments->items[0];
         int code = fleet_get_volumes(group, &command->all);
 
@@ -63,10 +66,12 @@ static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
                 return code;
         volume_name_normalize(name);
         command->volume = fleet_find_volume(command->all, name);
+        if (!command->volume && search >= FIND_TITLE)
+                command->volume = volume_find_by_title(command->all, name);
         if (command->volume)
                 return 0;
         command->lone = volume_of_lone_copies(command->all, name);
-        if (command->lone && takes_lone) {
+        if (command->lone && search == FIND_LONE) {
                 command->volume = command->lone;
                 return 0;
         }
@@ -87,15 +92,19 @@ static int check_release(FleetGroup *group, const VolumeCommand *command) {
 }
 
 int volume_command_find(FleetGroup *group, VolumeCommand *command) {
-        return find(group, false, command);
+        return find(group, FIND_VOLUME, command);
 }
 
 int volume_command_find_copies(FleetGroup *group, VolumeCommand *command) {
-        return find(group, false, command) ?: check_release(group, command);
+        return find(group, FIND_VOLUME, command) ?: check_release(group, command);
+}
+
+int volume_command_find_data(FleetGroup *group, VolumeCommand *command) {
+        return find(group, FIND_TITLE, command) ?: check_release(group, command);
 }
 
 int volume_command_find_lone(FleetGroup *group, VolumeCommand *command) {
-        return find(group, true, command) ?: check_release(group, command);
+        return find(group, FIND_LONE, command) ?: check_release(group, command);
 }
 
 int volume_order_machine(FleetGroup *group, char *machine, json_t *order) {
@@ -131,6 +140,29 @@ int volume_choose_copy(FleetGroup *group, const json_t *volume, const char *when
 void volume_name_several(const json_t *names, Buffer *to) {
         (void)buffer_printf(to, "volume%s ", json_array_size(names) == 1 ? "" : "s");
         copies_join(names, to);
+}
+
+void volume_name_targets(const json_t *transfer, Buffer *to) {
+        _cleanup_string_list_ StringList names = {0};
+        const json_t *part;
+        size_t i;
+
+        json_array_foreach (json_object_get(transfer, "parts"), i, part)
+                (void)string_list_add(&names, fleet_machine_label(json_text(part, "to")).text);
+        if (names.length == 0)
+                (void)string_list_add(&names, fleet_machine_label(json_text(transfer, "to")).text);
+        string_list_sort(&names);
+        for (i = 0; i < names.length; i++)
+                (void)buffer_printf(to, "%s%s", i > 0 ? ", " : "", names.items[i]);
+}
+
+void volume_name_subject(const json_t *volume, const json_t *transfer, Buffer *to) {
+        const size_t count = json_array_size(json_object_get(transfer, "parts"));
+
+        if (count > 1)
+                (void)buffer_printf(to, "all %zu instances of %s", count, volume_title(volume));
+        else
+                volume_name_several(json_object_get(transfer, "volumes"), to);
 }
 
 void volume_name_units(json_t *all, const json_t *names, const char *what, Buffer *to) {
@@ -182,6 +214,9 @@ void volume_name_lacking(const json_t *volume, const json_t *copy, const char *w
         json_t *name;
         size_t i;
 
+        if (volume_has_same_data(volume) &&
+            json_object_size(json_object_get(copy, "volumes")) >= json_array_size(json_object_get(volume, "group")))
+                return; /* it may have them under the names of another instance */
         json_array_foreach (json_object_get(volume, "group"), i, name)
                 if (!json_object_get(json_object_get(copy, "volumes"), json_string_value(name)))
                         (void)json_array_append(lacking, name);

@@ -2,6 +2,7 @@
 #include "base/json.h"
 #include "cli/listing.h"
 #include "cli/volume/volume.h"
+#include "fleet/copy/manifest.h"
 
 /* Inserts those that are not `seen` yet, by their time. */
 static void merge(const json_t *more, json_t *seen, json_t *copies) {
@@ -124,7 +125,7 @@ int volume_verb_copy(void *group, VerbCall *call) {
 
         if (!verb_read(call, options))
                 return call->exit_code;
-        code = volume_command_find_copies(group, &command);
+        code = volume_command_find_data(group, &command);
         if (code != 0)
                 return code;
         order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", json_text(command.volume, "name"), "reason",
@@ -171,13 +172,55 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
         }
 }
 
+/* The copy, and what the other parts of the same transfer have replaced. NULL without memory. */
+static json_t *list_with_siblings(const json_t *copies, json_t *copy) {
+        json_auto_t *found = json_pack("[O]", copy);
+        json_t *other;
+        size_t i;
+
+        json_array_foreach (str_equals(json_text(copy, "reason"), "replaced") ? copies : NULL, i, other)
+                if (other != copy && copy_ids_are_siblings(json_text(copy, "id"), json_text(other, "id")) &&
+                    json_array_append(found, other) < 0)
+                        return NULL;
+        return take_ptr(found);
+}
+
+static json_t *order_discard(const json_t *copy) {
+        return json_pack("{s:s, s:s}", "kind", "discard", "copy", json_text(copy, "id"));
+}
+
+static int discard_all(FleetGroup *group, const VolumeCommand *command, const json_t *doomed) {
+        _cleanup_volume_plan_ VolumePlan shown = {0};
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (doomed, i, copy) {
+                json_auto_t *order = order_discard(copy), *plan = NULL;
+
+                if (volume_order_check(group, order, &plan) != 0)
+                        return CLI_FAILED;
+                (void)buffer_append_string(volume_plan_loss(&shown), i > 0 ? "\n" : "");
+                describe_discard(command->all, copy, volume_plan_loss(&shown));
+        }
+        if (volume_plan_ask(group, &shown, "Go on?", command->yes) != 0)
+                return CLI_FAILED;
+        /* The named one goes last, so that an interrupted command can be repeated. */
+        for (i = json_array_size(doomed); i-- > 0;) {
+                json_auto_t *order = order_discard(json_array_get(doomed, i));
+
+                if (fleet_transfer_run(group, order, NULL) != 0)
+                        return CLI_FAILED;
+                printf("Copy %s is deleted\n", json_text(order, "copy"));
+        }
+        return CLI_OK;
+}
+
 int volume_verb_discard(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
-        _cleanup_volume_plan_ VolumePlan shown = {0};
-        json_auto_t *copies = NULL, *order = NULL, *plan = NULL;
-        const json_t *copy;
+        json_auto_t *copies = NULL, *doomed = NULL;
+        json_t *copy;
         int code;
 
         if (!verb_read(call, options))
@@ -190,11 +233,6 @@ int volume_verb_discard(void *userdata, VerbCall *call) {
         if (!copy)
                 return fleet_fail(group, "there is no copy with the ID %s; see \"%s copies\"", call->arguments.items[0],
                                   group->program);
-        order = json_pack("{s:s, s:s}", "kind", "discard", "copy", json_text(copy, "id"));
-        describe_discard(command.all, copy, volume_plan_loss(&shown));
-        code = volume_order_check(group, order, &plan)
-                       ?: volume_plan_ask(group, &shown, "Go on?", command.yes) ?: fleet_transfer_run(group, order, NULL);
-        if (code == 0)
-                printf("Copy %s is deleted\n", json_text(copy, "id"));
-        return code;
+        doomed = list_with_siblings(copies, copy);
+        return doomed ? discard_all(group, &command, doomed) : fleet_fail(group, "out of memory");
 }

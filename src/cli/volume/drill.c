@@ -24,9 +24,11 @@ static void note_request(DrillRecord *record, void *userdata) {
                 record->every = request->every;
 }
 
-/* Adds the volume that stands for this one's group. That is the first, unless others have a record already. */
-static int add_group(const json_t *volume, const json_t *rows, json_t *chosen) {
-        const json_t *names = json_object_get(volume, "group");
+/* Adds the volume that stands for this one's group. That is the first, unless others have a record already. Of instances
+ * that hold the same data, the first stands for all. */
+static int add_group(json_t *all, const json_t *volume, const json_t *rows, json_t *chosen) {
+        const json_t *leading = fleet_find_volume(all, json_item(json_object_get(volume, "sameData"), 0));
+        const json_t *names = json_object_get(leading ?: volume, "group");
         const char *first = json_item(names, 0);
 
         for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -44,7 +46,7 @@ static int add_group(const json_t *volume, const json_t *rows, json_t *chosen) {
 /* The name is that of a volume, or else of an application. */
 static int choose_groups(FleetGroup *group, json_t *all, const char *name, json_t *chosen) {
         _cleanup_app_ App app = {.fleet = &group->client, .ui = &group->ui, .name = name};
-        const json_t *named = fleet_find_volume(all, name), *volume, *user;
+        const json_t *named = fleet_find_volume(all, name) ?: volume_find_by_title(all, name), *volume, *user;
         json_auto_t *rows = NULL;
         size_t i, k;
 
@@ -56,7 +58,7 @@ static int choose_groups(FleetGroup *group, json_t *all, const char *name, json_
 
                 json_array_foreach (json_object_get(volume, "users"), k, user)
                         is_meant |= app_unit(&app, json_as_text(user))->exists;
-                if (is_meant && add_group(volume, rows, chosen) < 0)
+                if (is_meant && add_group(all, volume, rows, chosen) < 0)
                         return app_out_of_memory(&app);
         }
         if (json_array_size(chosen) == 0)

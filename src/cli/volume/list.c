@@ -51,9 +51,8 @@ static void write_copy(const Cell *cell) {
                 cell_put(cell, str_equals(state, "pending") ? "no copy yet" : "no copy");
         else
                 (void)buffer_printf(cell->text, "copy %son %s%s, %s old",
-                                    str_equals(json_text(copy, "machine"), json_text(volume, "machine")) ? "only " : "",
-                                    fleet_place_label(copy).text, json_flag(copy, "present") ? "" : " (away)",
-                                    copies_age(copy).text);
+                                    copies_is_beside_data(volume, copy) ? "only " : "", fleet_place_label(copy).text,
+                                    json_flag(copy, "present") ? "" : " (away)", copies_age(copy).text);
         if (str_equals(state, "overdue"))
                 cell_put(cell, ", overdue");
 }
@@ -109,13 +108,14 @@ static void tell_troubles(const json_t *volume) {
 
 /* The volumes of a group have these in common. `told` keeps them from being repeated. */
 static void tell_of_copying(const json_t *volume, json_t *told) {
-        const char *first = json_item(json_object_get(volume, "group"), 0);
+        const char *first =
+                volume_has_same_data(volume) ? volume_title(volume) : json_item(json_object_get(volume, "group"), 0);
         const json_t *transfer;
         size_t i;
 
         if (*json_text(volume, "copyProblem") && !json_object_get(told, first)) {
                 (void)json_object_set(told, first, json_true());
-                (void)fprintf(stderr, "volume %s: the last copy had a problem: %s\n", json_text(volume, "name"),
+                (void)fprintf(stderr, "volume %s: the last copy had a problem: %s\n", volume_title(volume),
                               json_text(volume, "copyProblem"));
         }
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer) {

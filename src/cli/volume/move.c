@@ -103,7 +103,7 @@ int volume_verb_cancel(void *group, VerbCall *call) {
 
         if (!verb_read(call, NULL))
                 return call->exit_code;
-        code = volume_command_find_copies(group, &command);
+        code = volume_command_find_data(group, &command);
         if (code != 0)
                 return code;
         if (!fleet_transfer_of(command.volume, NULL))

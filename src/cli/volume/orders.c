@@ -57,7 +57,9 @@ int volume_verb_abandon(void *group, VerbCall *call) {
         (void)buffer_append_string(&shown.facts,
                                    "\nNo file is deleted. The new home will be a machine that has no old files "
                                    "of the volume.");
-        if (json_is_object(json_object_get(order.volume, "copy")) &&
+        if (volume_is_spare(order.volume, NULL))
+                (void)buffer_append_string(&shown.facts, "\nAnother instance works, and holds the same data.");
+        if (json_is_object(json_object_get(order.volume, "copy")) && !json_flag(order.volume, "readyElsewhere") &&
             !str_equals(json_text(order.volume, "state"), "ready")) {
                 (void)buffer_printf(&shown.facts,
                                     "\nTo keep the data, use \"faering volume recover %s\" instead. It starts from ",
@@ -101,7 +103,8 @@ int volume_verb_adopt(void *group, VerbCall *call) {
         if (is_empty && str_equals(json_text(order.volume, "state"), "ready"))
                 (void)buffer_printf(&facts, "\nTo take the files along, use \"faering volume move %s %s\" instead.",
                                     shell_word(name).text, shell_word(call->arguments.items[1]).text);
-        else if (is_empty && json_is_object(json_object_get(order.volume, "copy")))
+        else if (is_empty && json_is_object(json_object_get(order.volume, "copy")) &&
+                 !json_flag(order.volume, "readyElsewhere"))
                 (void)buffer_printf(&facts, "\nTo start from its copy, use \"faering volume recover %s\" instead.",
                                     shell_word(name).text);
         else if (is_empty && fleet_volume_needs_offsite(group, order.volume))

@@ -69,12 +69,14 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         Buffer *facts = &shown->facts;
         const json_t *volume = command->volume, *names = json_object_get(plan, "volumes"), *name;
         const json_t *copy = copies_find(json_object_get(volume, "copies"), json_text(plan, "copy"));
-        const MachineLabel to = fleet_machine_label(json_text(plan, "to")), home = fleet_place_label(volume);
+        const MachineLabel home = fleet_place_label(volume);
         size_t i;
 
         (void)buffer_append_string(facts, "This recovers ");
-        volume_name_several(names, facts);
-        (void)buffer_printf(facts, " on %s from ", to.text);
+        volume_name_subject(volume, plan, facts);
+        (void)buffer_append_string(facts, " on ");
+        volume_name_targets(plan, facts);
+        (void)buffer_append_string(facts, " from ");
         volume_name_copy(copy, facts);
         (void)buffer_append_byte(facts, '.');
         (void)buffer_printf(volume_plan_loss(shown), "\nAll that was written after that %s is lost.",
@@ -92,7 +94,10 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
                                     json_text(plan, "cannotRun"));
         else
                 volume_name_units(command->all, names, "will run there", facts);
-        if (is_home_away(volume))
+        if (json_object_get(plan, "parts"))
+                (void)buffer_append_string(facts, "\nMake sure that the machines which had this data are off. If one "
+                                                  "returns, its data is set aside: neither used nor deleted.");
+        else if (is_home_away(volume))
                 (void)buffer_printf(
                         facts,
                         "\n%s is away. If it is only cut off, it still runs the units, and they would run "
@@ -107,6 +112,8 @@ static int ask(FleetGroup *group, const VolumeCommand *command, const json_t *pl
         if (!question)
                 return fleet_fail(group, "out of memory");
         describe(group, command, plan, &shown);
+        if (json_object_get(plan, "parts"))
+                return volume_plan_ask(group, &shown, "Go on?", command->yes);
         return volume_plan_ask(group, &shown, is_home_away(command->volume) ? question : "Go on?", command->yes);
 }
 
@@ -189,7 +196,9 @@ int volume_verb_recover(void *group, VerbCall *call) {
         code = code ?: fleet_transfer_follow(group, transfer, NULL) ?: volume_wait_ready(group, names);
         if (code != 0)
                 return code;
-        volume_name_several(names, &text);
-        printf("Recovered %s on %s\n", buffer_string(&text) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
+        volume_name_subject(command.volume, transfer, &text);
+        (void)buffer_append_string(&text, " on ");
+        volume_name_targets(transfer, &text);
+        printf("Recovered %s\n", buffer_string(&text) ?: "");
         return volume_wait_started(group, names);
 }

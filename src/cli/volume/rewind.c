@@ -13,7 +13,7 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
         if (code != 0)
                 return code;
         (void)buffer_append_string(&shown.facts, "This takes ");
-        volume_name_several(names, &shown.facts);
+        volume_name_subject(command->volume, plan, &shown.facts);
         (void)buffer_append_string(&shown.facts, " back to ");
         volume_name_copy(copy, &shown.facts);
         if (command->lone)
@@ -22,7 +22,7 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
                                     fleet_machine_label(json_text(plan, "to")).text);
         else
                 (void)buffer_append_string(&shown.facts, ".\nThe present data is kept as another copy.");
-        if (json_array_size(names) > 1)
+        if (json_array_size(names) > 1 && !json_object_get(plan, "parts"))
                 (void)buffer_printf(&shown.facts, " With --only, just %s goes back.",
                                     json_text(command->volume, "name"));
         volume_warn_of_copy(copy, &shown.facts);
@@ -42,21 +42,22 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
 }
 
 /* A volume that had no files leaves no copy. */
-static int conclude(FleetGroup *group, const char *name, const json_t *copy, const json_t *transfer) {
-        _cleanup_free_ char *replaced = str_printf("%s-replaced", json_text(transfer, "id"));
+static int conclude(FleetGroup *group, const json_t *volume, const json_t *copy, const json_t *transfer) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_auto_t *all = NULL;
         int code = fleet_get_volumes(group, &all);
+        const json_t *replaced = copies_find_replaced(fleet_find_volume(all, json_text(volume, "name")), transfer);
 
-        volume_name_several(json_object_get(transfer, "volumes"), &text);
+        volume_name_subject(volume, transfer, &text);
         (void)buffer_append_string(&text, " to ");
         if (copies_is_of_lost_home(copy))
                 volume_name_copy(copy, &text);
         else
                 (void)buffer_append_string(&text, copies_time(copy).text);
         printf("Rewound %s\n", buffer_string(&text) ?: "");
-        if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
-                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(name).text, replaced);
+        if (replaced)
+                printf("To undo this: %s rewind %s --to %s\n", group->program, shell_word(volume_title(volume)).text,
+                       json_text(replaced, "id"));
         return code;
 }
 
@@ -91,7 +92,7 @@ int volume_verb_rewind(void *group, VerbCall *call) {
                 code = begin(group, &command, copy, order, &transfer);
         code = code ?: fleet_transfer_follow(group, transfer, NULL)
                        ?: volume_wait_ready(group, json_object_get(transfer, "volumes"))
-                       ?: conclude(group, json_text(command.volume, "name"), copy, transfer);
+                       ?: conclude(group, command.volume, copy, transfer);
         /* Without a home before, the services may still wait for other volumes. */
         if (code != 0 || !*json_text(command.volume, "machine"))
                 return code;

@@ -111,8 +111,9 @@ static bool is_blocked(const UnitVerdict *verdict) {
 }
 
 static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Usec now, Buffer *why) {
-        /* A member of a replicated database may be healthy only once the others have their data, too. */
-        const bool only_has_to_run = start->requirements.networking.n_roles > 0 || verdict.reason == REASON_AT_WORK;
+        /* A member of a replicated database may be healthy only once the others have their data. With SameData=, they have. */
+        const bool awaits_others = start->requirements.networking.n_roles > 0 && !start->requirements.has_same_data;
+        const bool only_has_to_run = awaits_others || verdict.reason == REASON_AT_WORK;
         WatchTerms own = terms;
 
         own.may_cycle = start->requirements.n_ports == 0 && start->requirements.networking.n_published == 0;

@@ -6,6 +6,7 @@
 #include "cli/volume/plan.h"
 #include "client/fleet/copies.h"
 #include "client/fleet/names.h"
+#include "client/fleet/same-data.h"
 
 extern const Verb volume_verbs[];
 
@@ -58,10 +59,11 @@ void volume_command_deinit(VolumeCommand *command);
 
 #define VOLUME_YES_OPTION(command) {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &(command).yes, NULL}
 
-/* Each sets `all` and `volume`. The last two fail if the daemon's release does not know copies. The last also takes a
+/* Each sets `all` and `volume`. The last two also take the title of volumes with the same data. All but the first fail if the daemon's release does not know copies. The last also takes a
  * volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
 int volume_command_find(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_copies(FleetGroup *group, VolumeCommand *command);
+int volume_command_find_data(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_lone(FleetGroup *group, VolumeCommand *command);
 
 /* Such a stand-in for the volume, or NULL if it has no lone copies. The caller owns it. */
@@ -86,6 +88,12 @@ void volume_name_copy(const json_t *copy, Buffer *to);
 void volume_name_units(json_t *all, const json_t *names, const char *what, Buffer *to);
 void volume_warn_of_copy(const json_t *copy, Buffer *to);
 void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to);
+
+/* Appends "m2" for a transfer or its plan, or "m1, m2, m3" if it has parts. */
+void volume_name_targets(const json_t *transfer, Buffer *to);
+
+/* Appends "all 3 instances of shop.postgres" if the transfer has parts. Otherwise as volume_name_several(). */
+void volume_name_subject(const json_t *volume, const json_t *transfer, Buffer *to);
 
 /* Appends a line if the plan of a transfer has jobs that have run since the copy. */
 void volume_name_lost_jobs(const json_t *plan, const json_t *copy, Buffer *to);

@@ -10,6 +10,7 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "base/time-text.h"
+#include "client/fleet/same-data.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR, ID_TIME_LENGTH = sizeof("20261227T003800Z") - 1 };
 
@@ -105,13 +106,18 @@ bool copies_is_regular(const json_t *copy) {
                !str_equals(json_text(copy, "reason"), "import");
 }
 
+bool copies_is_beside_data(const json_t *volume, const json_t *copy) {
+        if (json_flag(volume, "readyElsewhere") && !str_equals(json_text(volume, "copyState"), "local"))
+                return false;
+        return str_equals(json_text(copy, "machine"), json_text(volume, "machine"));
+}
+
 json_t *copies_spare(const json_t *volume, const StringList *lost) {
         json_t *copy;
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (copies_is_regular(copy) && json_flag(copy, "present") &&
-                    !str_equals(json_text(copy, "machine"), json_text(volume, "machine")) &&
+                if (copies_is_regular(copy) && json_flag(copy, "present") && !copies_is_beside_data(volume, copy) &&
                     !string_list_contains(lost, json_text(copy, "machine")))
                         return copy;
         return NULL;
@@ -158,13 +164,28 @@ json_t *copies_find(const json_t *copies, const char *id) {
         return json_find(copies, "id", id);
 }
 
+json_t *copies_find_replaced(const json_t *volume, const json_t *transfer) {
+        const char *id = json_text(transfer, "id");
+        json_t *copy, *found = NULL;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy) {
+                const char *own = json_text(copy, "id");
+
+                if (str_starts_with(own, id) && str_equals(json_text(copy, "reason"), "replaced") &&
+                    (!found || strlen(own) < strlen(json_text(found, "id"))))
+                        found = copy;
+        }
+        return found;
+}
+
 static bool looks_like_id(const char *text) {
         return strspn(text, "0123456789TZ") == ID_TIME_LENGTH && text[ID_TIME_LENGTH] == '-';
 }
 
 int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t **ret_copy, Error *error) {
         const json_t *copies = json_object_get(volume, "copies"), *oldest = NULL;
-        const char *name = json_text(volume, "name");
+        const char *name = volume_title(volume);
         json_t *copy;
         time_t last;
         size_t i;

@@ -43,6 +43,9 @@ CopiesText copies_recovery_time(const json_t *copy);
 /* Whether it is neither a leftover, nor the temporary copy of an export or an import. */
 bool copies_is_regular(const json_t *copy);
 
+/* Whether the copy lies on the volume's home, and no other machine has that data. */
+bool copies_is_beside_data(const json_t *volume, const json_t *copy);
+
 /* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */
 json_t *copies_spare(const json_t *volume, const StringList *lost);
 
@@ -62,6 +65,9 @@ bool copies_depend_on(const json_t *volume, const StringList *machines);
 
 /* The entry of `copies` with that ID, or NULL. Borrowed. A restored copy may lie on several machines, and one that is up wins. */
 json_t *copies_find(const json_t *copies, const char *id);
+
+/* The copy with the data that the transfer has replaced. If it has parts, any of theirs stands for all. Borrowed, or NULL. */
+json_t *copies_find_replaced(const json_t *volume, const json_t *transfer);
 
 /*
  * The copy of a volume that `when` means: the one with that ID, or the newest at or before that time (see moment.h) that is

@@ -9,7 +9,7 @@ fleetclient_sources = files(
   'images.c',
   'machines.c',
   'names.c',
-  'secrets.c',
+  'same-data.c', 'secrets.c',
   'service.c',
   'units.c',
   'volumes.c',

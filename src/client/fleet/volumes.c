@@ -52,6 +52,8 @@ bool fleet_volume_lacks_data(const json_t *volume) {
         const json_t *copy;
         size_t i;
 
+        if (json_flag(volume, "readyElsewhere"))
+                return false;
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
                 if (copies_is_regular(copy) && json_flag(copy, "present"))
                         return false;
@@ -127,7 +129,7 @@ void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer,
         }
         (void)buffer_printf(to, "the %s of ", str_equals(kind, "recover") ? "recovery" : kind);
         copies_join(json_object_get(transfer, "volumes"), to);
-        if (*target && !str_equals(kind, "rewind"))
+        if (*target && !str_equals(kind, "rewind") && !json_object_get(transfer, "parts"))
                 (void)buffer_printf(to, " %s %s", str_equals(kind, "recover") ? "on" : "to",
                                     machine_names_label(names, target).text);
 }

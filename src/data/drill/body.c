@@ -159,6 +159,13 @@ static int join_network(const Rewrite *rewrite, json_t *body) {
         return 0;
 }
 
+/* An instance that usually has peers must know that it is to start alone. */
+static int announce_drill(json_t *body) {
+        if (!json_is_array(json_object_get(body, "Env")) && json_object_set_new(body, "Env", json_array()) < 0)
+                return -ENOMEM;
+        return app_list_add(json_object_get(body, "Env"), "FAERING_DRILL=1");
+}
+
 int drill_make_body(const DrillMember *member, const json_t *container, const char *host_name, json_t *copied,
                     json_t **ret, Error *error) {
         static const char *const dropped[] = {"Binds",        "CgroupParent",    "Links",        "LogConfig",
@@ -182,6 +189,8 @@ int drill_make_body(const DrillMember *member, const json_t *container, const ch
                 return -ENOMEM;
         if (json_object_set_new(body, "Labels", json_pack("{s:s}", DRILL_LABEL, "")) < 0 ||
             json_object_update_new(host, json_pack("{s:O, s:i}", "Mounts", mounts, "OomScoreAdj", KILLED_FIRST)) < 0)
+                return -ENOMEM;
+        if (announce_drill(body) < 0)
                 return -ENOMEM;
         *ret = take_ptr(body);
         return 0;

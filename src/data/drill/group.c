@@ -2,6 +2,7 @@
 #include "app/draft/diff.h"
 #include "app/draft/guard.h"
 #include "base/array.h"
+#include "client/fleet/same-data.h"
 #include "client/fleet/volumes.h"
 #include "data/drill/drill.h"
 
@@ -84,7 +85,9 @@ static int add_member(DrillGroup *group, const Service *service, unsigned number
 }
 
 int drill_group_read(DrillGroup *group, json_t *all, const json_t *volume) {
-        const json_t *names = json_object_get(volume, "group");
+        /* Of instances that hold the same data, the one that was copied is drilled. */
+        const json_t *copied = fleet_find_volume(all, volume_name_in_copy(volume, json_object_get(volume, "copy")));
+        const json_t *names = json_object_get(copied ?: volume, "group");
         json_auto_t *users = json_array();
         Error error = {.text = "out of memory"};
         App *app = &group->app;
