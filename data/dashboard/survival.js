@@ -14,8 +14,9 @@ export function holdsMajority(machine) {
  * @param {Loss[]} losses
  */
 function costOf(machine, losses) {
-  const stuck = losses.find(loss => loss.machines[0] === machine.id)?.units.filter(row => row.homeless) ?? [];
-  const volumes = view.report.volumes.filter(volume => volume.machine === machine.name);
+  const here = view.report.volumes.filter(volume => volume.machine === machine.name);
+  const volumes = here.filter(volume => !volume.alsoOn?.length), spared = here.filter(volume => volume.alsoOn?.length).flatMap(volume => volume.users);
+  const stuck = losses.find(loss => loss.machines[0] === machine.id)?.units.filter(row => row.homeless && !spared.includes(row.unit)) ?? [];
   const bare = volumes.filter(volume => !volume.copy), copied = volumes.filter(volume => volume.copy);
   const costs = [
     holdsMajority(machine) && 'The cluster would have no majority, so no unit would move. ',

@@ -10,7 +10,7 @@
  *   metadata: ?Record<string, string>, voteOnly?: boolean}} Machine
  */
 /**
- * @typedef {{name: string, machine: string, state: string, copyState: string, users: string[],
+ * @typedef {{name: string, machine: string, state: string, copyState: string, users: string[], alsoOn?: string[],
  *   copy: ?{machine: string, ageSec: number}}} Volume
  */
 /** @typedef {{id: string, at: number, machine: string, hostname: string, present: boolean, reason: string, bytes?: number}} Copy */

@@ -29,6 +29,7 @@ const NotifyTopic notify_topics[] = {
         {"image", NOTIFY_ABOUT_NAME, "An image of ", " needs attention", " needed attention"},
         {"role", NOTIFY_ABOUT_NAME, "The role ", " does not work", " did not work"},
         {"unit", NOTIFY_ABOUT_NAME, "", " does not work", " did not work"},
+        {"instance", NOTIFY_ABOUT_NAME, "", " is missing", " was missing"},
         {"change", NOTIFY_ABOUT_NAME, "A change of ", " is unfinished", " was unfinished"},
         {"deploy-keys", NOTIFY_ABOUT_MACHINE, "", " admits no deploy keys", " admitted no deploy keys"},
         {"status", NOTIFY_ABOUT_ONE, "The status", " is incomplete", " was incomplete"},

@@ -230,6 +230,7 @@ static Bond find_bond(const Cause *cause, const json_t *problem) {
         case PROBLEM_UNHEALTHY:
         case PROBLEM_UNPLACED:
         case PROBLEM_WAITING:
+        case PROBLEM_INSTANCE:
         case PROBLEM_HELD:
         case PROBLEM_STARTING:
                 return bond_of_unit(cause, subject);

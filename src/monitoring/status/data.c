@@ -3,6 +3,7 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "client/fleet/copies.h"
+#include "client/fleet/same-data.h"
 #include "client/fleet/volumes.h"
 #include "monitoring/status/judge.h"
 
@@ -23,15 +24,18 @@ bool judge_is_data_lost(const json_t *volume) {
 
 /* A group has its copies in common, so one volume speaks for it: the first that has something to say. */
 static bool speaks_for_group(const json_t *volume, json_t *spoken) {
-        const char *first =
-                json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: json_text(volume, "name");
+        const char *first = json_string_value(json_array_get(json_object_get(volume, "group"), 0));
 
+        if (!first || volume_has_same_data(volume))
+                first = volume_title(volume);
         return !json_object_get(spoken, first) && json_object_set(spoken, first, json_true()) == 0;
 }
 
 static char *name_group(const json_t *volume) {
         const size_t count = json_array_size(json_object_get(volume, "group"));
 
+        if (volume_has_same_data(volume))
+                return strdup(volume_title(volume));
         if (count > 1)
                 return str_printf("%s and %zu more volume%s", json_text(volume, "name"), count - 1,
                                   count > 2 ? "s" : "");
@@ -58,7 +62,8 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
         const json_t *copy = copies_spare(volume, &(StringList){0});
         const char *name = json_text(volume, "name");
 
-        if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
+        /* Without a copy, or with another instance that has the data, its waiting units are reported. */
+        if (!copy || json_flag(volume, "readyElsewhere") || !speaks_for_group(volume, spoken))
                 return;
         judge_add_problem(judge, PROBLEM_HOME_AWAY, name,
                           str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
@@ -74,7 +79,7 @@ static char *advise_on_copy(const json_t *volume) {
             copies_spare(volume, &(StringList){0}))
                 return strdup("Newer copies lie beside the data. " COPIES_NAME_ANOTHER);
         return str_printf("\"faering volume copy %s\" tries it now, and shows what happens.",
-                          shell_word(json_text(volume, "name")).text);
+                          shell_word(volume_title(volume)).text);
 }
 
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
@@ -91,6 +96,8 @@ static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
                         (void)buffer_append_string(&text, "there is none.");
                 if (*problem)
                         (void)buffer_printf(&text, " The last attempt: %s.", problem);
+                else if (volume_has_same_data(volume) && !volume_is_spare(volume, NULL))
+                        (void)buffer_append_string(&text, " Only a healthy instance is copied.");
         } else if (*problem) {
                 (void)buffer_printf(&text, "The last copy of %s had a problem: %s.", group, problem);
         } else {
@@ -163,6 +170,19 @@ static json_int_t age_of(const json_t *row) {
         return json_int(json_object_get(row, "copy"), "ageSec");
 }
 
+/* The other machines on which an instance works with the same data. NULL for an ordinary volume. */
+static json_t *list_other_homes(const Judge *judge, const json_t *volume) {
+        const json_t *machines = json_object_get(volume, "alsoOn");
+        json_t *names = machines ? json_array() : NULL;
+
+        for (size_t i = 0; i < json_array_size(machines); i++)
+                if (!str_equals(json_item(machines, i),
+                                json_text(volume, "machine"))) /* without it, a loss is overstated */
+                        (void)json_array_append_new(
+                                names, json_string(machine_names_label(&judge->names, json_item(machines, i)).text));
+        return names;
+}
+
 json_t *judge_list_volumes(const Judge *judge) {
         json_auto_t *rows = json_array();
         const json_t *volume;
@@ -178,11 +198,11 @@ json_t *judge_list_volumes(const Judge *judge) {
                         json_decref(spare);
                 else if (json_array_append_new(
                                  rows,
-                                 json_pack("{s:s, s:s, s:s, s:s, s:o?}", "name", json_text(volume, "name"), "machine",
-                                           label_of(judge, volume).text, "state", json_text(volume, "state"),
+                                 json_pack("{s:s, s:s, s:s, s:s, s:o?, s:o*}", "name", json_text(volume, "name"),
+                                           "machine", label_of(judge, volume).text, "state", json_text(volume, "state"),
                                            "copyState",
                                            *json_text(volume, "copyState") ? json_text(volume, "copyState") : "none",
-                                           "copy", spare)) < 0)
+                                           "copy", spare, "alsoOn", list_other_homes(judge, volume))) < 0)
                         return NULL;
         }
         return take_ptr(rows);
@@ -194,10 +214,14 @@ static void note_costs(Judge *judge, const json_t *rows) {
         json_auto_t *oldest = json_object();
         const char *machine;
         size_t i, count = 0;
+        bool has_away = false;
         json_t *row;
 
         json_array_foreach (rows, i, row) {
                 machine = json_text(row, "machine");
+                if (json_array_size(json_object_get(row, "alsoOn")) > 0) /* its loss costs nothing */
+                        continue;
+                has_away |= str_equals(json_text(row, "state"), "away");
                 if (!json_is_object(json_object_get(row, "copy"))) {
                         if (count++ < NAMED_MAX)
                                 (void)buffer_printf(&bare, "%s%s on %s", count > 1 ? ", " : "", json_text(row, "name"),
@@ -216,7 +240,7 @@ static void note_costs(Judge *judge, const json_t *rows) {
             json_object_get(json_object_get(judge->facts, "offsite"), "settings"))
                 judge_add_note(judge, "The losses below do not count off-site backups. \"faering offsite list\" shows "
                                       "what you could restore.");
-        if (judge->has_majority && json_find(rows, "state", "away"))
+        if (judge->has_majority && has_away)
                 judge_add_note(
                         judge,
                         "The cost of losing another machine leaves out the data that is away already, and its copies.");
@@ -236,5 +260,6 @@ void judge_data(Judge *judge) {
         json_array_foreach (volumes, i, volume)
                 judge_volume(judge, volume, told, spoken);
         note_costs(judge, rows);
+        judge_uncopied_same_data(judge);
         judge_next_backup(judge);
 }

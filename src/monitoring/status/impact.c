@@ -39,7 +39,7 @@ static bool is_sound_sibling(const Judge *judge, const char *unit, const char *o
         return !str_equals(unit, other) && judge_is_same_service(unit, other) && !find_harmed(judge, other);
 }
 
-/* Whether another instance of the service gets its visitors, or holds its role. */
+/* Whether another instance of the service gets its visitors, holds its role, or works with the same data. */
 static bool has_stand_in(const Judge *judge, const char *unit) {
         const json_t *route, *backend, *role;
         const char *name;
@@ -53,7 +53,7 @@ static bool has_stand_in(const Judge *judge, const char *unit) {
                 for (i = 0; i < json_array_size(json_object_get(role, "holders")); i++)
                         if (is_sound_sibling(judge, unit, json_item(json_object_get(role, "holders"), i)))
                                 return true;
-        return false;
+        return judge_find_spare_volume(judge, unit);
 }
 
 static bool publishes(const Judge *judge, const char *unit) {

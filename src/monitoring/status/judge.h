@@ -59,6 +59,13 @@ bool judge_has_ended(const Judge *judge, const json_t *volume);
 /* What comes next for such a volume, or for one whose home is away and that has a copy. A heap string; NULL without memory. */
 char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume);
 
+/* A volume of the unit whose data another instance has, which works. Borrowed. NULL: there is none. */
+const json_t *judge_find_spare_volume(const Judge *judge, const char *unit);
+/* Adds the problem of a unit that only misses such a volume's machine. Returns false if its trouble is another. */
+bool judge_missing_instance(Judge *judge, const json_t *trouble);
+/* Adds a note about the instances that hold the same data, and have no copy. */
+void judge_uncopied_same_data(Judge *judge);
+
 /* The report's "costs". NULL without memory. */
 json_t *judge_list_costs(const Judge *judge);
 

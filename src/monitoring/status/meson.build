@@ -24,7 +24,7 @@ status_sources = files(
   'recovery.c',
   'resources.c',
   'roles.c',
-  'starts.c',
+  'same-data.c', 'starts.c',
   'units.c',
   'ways.c',
   'writers.c',

@@ -37,7 +37,8 @@ json_t *report_list_missing_a_holder(const json_t *facts) {
                 const char *name;
 
                 json_object_foreach (json_object_get(tunnel, "roles"), name, role)
-                        misses_one |= is_vacant(role) && is_reached_somewhere(facts, name);
+                        misses_one |=
+                                is_vacant(role) && !json_flag(role, "forStatus") && is_reached_somewhere(facts, name);
                 if (misses_one && json_array_append(found, machine) < 0)
                         return NULL;
         }
@@ -71,6 +72,23 @@ static void report_vacancy(Judge *judge, const char *name, const json_t *role) {
                            is_held_elsewhere ? json_item(json_object_get(role, "vacantIn"), 0) : "",
                            json_text(role, "check")),
                 str_printf("After a fault, that lasts until another instance has taken over. %s", text_of(&advice)));
+}
+
+/* An instance that is in trouble has a problem of its own, which says more. */
+static void report_status_role(Judge *judge, const char *name, const json_t *role) {
+        _cleanup_buffer_ Buffer advice = BUFFER_INIT;
+        const json_t *trouble;
+        size_t i;
+
+        json_array_foreach (json_object_get(judge->fleet, "troubles"), i, trouble)
+                if (judge_is_same_service(json_text(role, "unit"), json_text(trouble, "unit")))
+                        return;
+        advise_on_log(judge, json_text(role, "unit"), &advice);
+        judge_add_problem(judge, PROBLEM_ROLE, name,
+                          str_printf("No instance passes the check %s, which is %s. That alone interrupts nothing.",
+                                     name, json_text(role, "check")),
+                          buffer_steal_string(&advice, NULL));
+        judge_amend_impact(judge, IMPACT_PERSON);
 }
 
 /* The store has a holder for the role. If no machine reaches that one, it has just failed. */
@@ -110,8 +128,10 @@ void judge_roles(Judge *judge) {
                                                      "machine's release has no roles.",
                                                      older, name),
                                           str_printf("Upgrade %s.", older));
+                else if (is_vacant(role) && json_flag(role, "forStatus"))
+                        report_status_role(judge, name, role);
                 else if (is_vacant(role))
                         report_vacancy(judge, name, role);
-                else
+                else if (!json_flag(role, "forStatus"))
                         judge_reach(judge, name);
 }

@@ -147,6 +147,8 @@ static char *advise(const Judge *judge, const json_t *trouble) {
 static void judge_unit(Judge *judge, const json_t *trouble) {
         const bool is_current = judge->has_majority && json_flag(judge->fleet, "current");
 
+        if (is_current && judge_missing_instance(judge, trouble))
+                return;
         judge_add_problem(judge, words_of(trouble)->kind, json_text(trouble, "unit"),
                           describe(judge, trouble, is_current), is_current ? advise(judge, trouble) : strdup(""));
 }

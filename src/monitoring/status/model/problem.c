@@ -53,6 +53,8 @@ static const ProblemInfo table[PROBLEM_KIND_COUNT] = {
                               .impact = IMPACT_PERSON},
         [PROBLEM_WAITING] = {"waiting", .topic = "unit", .excuse = EXCUSE_ANY_REBOOT, .is_announced = true,
                              .impact = IMPACT_PERSON},
+        [PROBLEM_INSTANCE] = {"instance-missing", .topic = "instance", .rests_on = FACT_BIT(FACT_VOLUMES),
+                              .excuse = EXCUSE_ANY_REBOOT, .is_announced = true, .impact = IMPACT_PERSON},
         [PROBLEM_HELD] = {"held", .topic = "unit", .excuse = EXCUSE_ALWAYS, .is_announced = true,
                           .impact = IMPACT_PERSON},
         [PROBLEM_STARTING] = {"starting", .why_silent = "a start that takes too long becomes a problem of its unit",

@@ -34,6 +34,7 @@ typedef enum ProblemKind {
         PROBLEM_PAUSED,
         PROBLEM_UNPLACED,
         PROBLEM_WAITING,
+        PROBLEM_INSTANCE,
         PROBLEM_HELD,
         PROBLEM_STARTING,
         PROBLEM_ENTRANCE,
