@@ -327,6 +327,20 @@ static void check_instances(const KeyCheck *check) {
         }
 }
 
+/* With it, only one instance is copied, and a rewind replaces the data of all. */
+static void check_same_data(const KeyCheck *check) {
+        version_foreach (check->wanted.version, service) {
+                const Service *running = application_service(check->app, service->name);
+                const Service *granted = version_service(check->granted.version, service->name);
+
+                if (running && running->volumes.length > 0 && service->has_same_data != running->has_same_data &&
+                    !deploy_key_is_for_previews(check->key) &&
+                    !(granted && granted->has_same_data == service->has_same_data))
+                        key_refuse(check, (Refusal){GRAVITY_DATA, service->name, "x-faering", .entry = "same_data"},
+                                   "change \"same_data\" of %s", service->name);
+        }
+}
+
 /* It switches the check for second writers off. */
 static void check_writers(const KeyCheck *check) {
         version_foreach (check->wanted.version, service) {
@@ -344,6 +358,7 @@ static void check_writers(const KeyCheck *check) {
 
 void key_check_version(const KeyCheck *check) {
         check_instances(check);
+        check_same_data(check);
         check_writers(check);
         version_foreach (check->wanted.version, service)
                 /* Otherwise it runs in just this form. A draft's first look cannot tell that. */

@@ -45,7 +45,7 @@ static const struct {
          "stdin_open stop_grace_period stop_signal sysctls tmpfs tty ulimits user userns_mode uts volumes volumes_from "
          "working_dir x-faering"},
         {".services.*.x-faering",
-         COPY_WORDS " apart before_copy data docker_socket once roles schedule several_writers shared store"},
+         COPY_WORDS " apart before_copy data docker_socket once roles same_data schedule several_writers shared store"},
         {".services.*.blkio_config",
          "device_read_bps device_read_iops device_write_bps device_write_iops weight weight_device"},
         {".services.*.build",

@@ -179,6 +179,9 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = app_draft_store(service, body, error);
         if (r < 0)
                 return r;
+        r = app_read_same_data(service, error);
+        if (r < 0)
+                return r;
         service->record->replicas = read_replicas(service->model);
         if ((*order && pairs_set(&draft->orders, service->name, order) < 0) ||
             json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||
@@ -249,6 +252,9 @@ static int draft_once(const AppInput *input, AppDraft *draft, Error *error) {
         if (r < 0)
                 return r;
         r = app_check_roles(input->project, draft, error);
+        if (r < 0)
+                return r;
+        r = app_check_same_data(input->project, draft, error);
         if (r < 0)
                 return r;
         return app_draft_apart(input->project, draft, error) ?: check_all_replicas(input->project, draft, error);

@@ -46,7 +46,9 @@ static int check_rights(const Guarded *guarded) {
 
         if (json_flag(guarded->host, "Privileged"))
                 return refuse(guarded, "privileged", "it is privileged, so it could lift the fence. Remove that key");
-        if (json_object_get(json_object_get(json_object_get(guarded->container, "create"), "Labels"), APP_KEYS_LABEL))
+        /* A drill takes the label away. An instance with same_data is expected to start from its files alone. */
+        if (!guarded->service->has_same_data &&
+            json_object_get(json_object_get(json_object_get(guarded->container, "create"), "Labels"), APP_KEYS_LABEL))
                 return refuse(guarded, "x-faering",
                               "neither the fence nor a copy covers its keys in the store. Remove \"store: true\"");
         json_array_foreach (json_object_get(guarded->host, "CapAdd"), i, value) {

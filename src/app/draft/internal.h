@@ -66,6 +66,10 @@ int app_check_roles(const ComposeProject *project, const AppDraft *draft, Error 
 /* store.c: lets the container reach its application's keys, if the service asks for that. */
 int app_draft_store(Drafting *service, json_t *body, Error *error);
 
+/* same-data.c: reads that key; once the groups are known, refuses it where it cannot hold. */
+int app_read_same_data(Drafting *service, Error *error);
+int app_check_same_data(const ComposeProject *project, const AppDraft *draft, Error *error);
+
 /* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
 int app_draft_groups(AppDraft *draft);
 

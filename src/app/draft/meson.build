@@ -22,6 +22,7 @@ app_sources = files(
   'revise-variables.c',
   'revise.c',
   'roles.c',
+  'same-data.c',
   'schedule.c',
   'several-writers.c',
   'store.c',

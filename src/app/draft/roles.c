@@ -16,10 +16,21 @@ static bool has_name(const ServiceNetwork *network, const char *name) {
 }
 
 static bool has_valid_form(const json_t *role) {
-        const json_t *optional = json_object_get(role, "optional");
+        const json_t *option = json_object_get(role, "optional") ?: json_object_get(role, "status_only");
 
-        return json_is_string(role) || (*json_text(role, "check") && (!optional || json_is_boolean(optional)) &&
-                                        json_object_size(role) == (optional ? 2 : 1));
+        return json_is_string(role) || (*json_text(role, "check") && (!option || json_is_boolean(option)) &&
+                                        json_object_size(role) == (option ? 2 : 1));
+}
+
+/* `rest` is what follows the name in the line of Role=. */
+static int write_role(Drafting *service, const char *name, const char *rest, const json_t *role) {
+        json_t *lines = json_object_get(service->unit, "X-Fleet");
+
+        if (json_array_append_new(lines, json_sprintf("Role=%s%s", name, rest)) < 0)
+                return -ENOMEM;
+        if (json_flag(role, "status_only") && json_array_append_new(lines, json_sprintf("StatusRole=%s", name)) < 0)
+                return -ENOMEM;
+        return 0;
 }
 
 static int read_role(Drafting *service, const json_t *roles, const char *name, UnitNetworking *so_far, Error *error) {
@@ -35,7 +46,7 @@ static int read_role(Drafting *service, const json_t *roles, const char *name, U
         if (!has_valid_form(role) || strpbrk(check, " \t\n\v\f\r"))
                 return compose_refuse(service->project, roles, name, error,
                                       "a role must be a check such as http://localhost:8008/primary, without blanks, "
-                                      "or {check: …, optional: true}");
+                                      "or {check: …, optional: true}, or {check: …, status_only: true}");
         if (unit_network_name_check(name, &why) < 0)
                 return compose_refuse(service->project, roles, name, error, "%s", why.text);
         r = unit_networking_add_role(so_far, line, &why);
@@ -51,11 +62,7 @@ static int read_role(Drafting *service, const json_t *roles, const char *name, U
                 if (string_list_add(&record->cluster[i].names, name) < 0)
                         return -ENOMEM;
         }
-        return json_array_append_new(
-                       json_object_get(service->unit, "X-Fleet"),
-                       json_sprintf("Role=%s%s", so_far->roles[so_far->n_roles - 1].name, line + strlen(name))) < 0
-                       ? -ENOMEM
-                       : 0;
+        return write_role(service, so_far->roles[so_far->n_roles - 1].name, line + strlen(name), role);
 }
 
 static const char *why_without_roles(const Drafting *service) {

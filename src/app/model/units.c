@@ -61,6 +61,8 @@ static const char *own_value(const AppOptions *options, const Version *version, 
 
         if ((!options->copies[key].value && !service->copies[key]) || !copies_are_carried_by(version, service))
                 return "";
+        if (key == COPY_KEY_RECOVER && service->has_same_data) /* its other instances go on */
+                return "";
         value = option_holds(&options->copies[key], version, key) ? options->copies[key].value : service->copies[key];
         return !value || copies_is_never(key, value) ? "" : value;
 }

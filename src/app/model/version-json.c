@@ -164,6 +164,7 @@ static int read_service(Version *version, const char *name, const json_t *record
         service->health_msec = json_count(record, "healthMsec");
         service->is_spread = json_flag(record, "spread");
         service->is_global = service_unit_has(service, "Global", "true");
+        service->has_same_data = service_unit_has(service, "SameData", "true");
         service->is_apart = service_conflicts_with(service, version->name, name);
         service->has_old_placement = !json_flag(notes, "placement");
         service->writes_data = notes ? json_flag(notes, "writes") : service->volumes.length > 0;

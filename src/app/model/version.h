@@ -134,6 +134,7 @@ typedef struct Service {
         ServiceWrite *writes;
         size_t n_writes, writes_capacity;
         bool has_guessed_writes;       /* its version is from before 0.5.0, and does not list them */
+        bool has_same_data;            /* its instances hold the same data, each in volumes of its own */
         bool has_several_writers;      /* the file says that others may write to its data, too */
         StringList several_writers_at; /* the container's paths of the mounts for which alone it says so */
         bool may_overlap;              /* so two of its containers may run at once, although it has `writes_data` */

@@ -9,6 +9,7 @@
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "client/fleet/names.h"
+#include "client/fleet/same-data.h"
 #include "fleet/unit/application-keys.h"
 
 enum { FIRST_COPY_SEC = 15, LOOK_MSEC = 1250 };
@@ -70,6 +71,26 @@ static Note rate_uncopied(const App *app, const char *service) {
         if (*copies_of_group(&app->state.head.before, app->state.current, service, COPY_KEY_EVERY))
                 return NOTE(.kind = NOTE_LOSS);
         return NOTE(.kind = NOTE_RISK, .is_known = *earlier(app, COPY_KEY_EVERY));
+}
+
+static bool has_single_data(const Version *version) {
+        version_foreach (version, service)
+                if (service->volumes.length > 0 && !service->has_same_data)
+                        return true;
+        return false;
+}
+
+/* Such data survives a machine, which makes it easy to believe that it is safe. */
+static void name_uncopied_same_data(const App *app, const Version *version) {
+        version_foreach (version, service) {
+                const Service *old = version_service(app->state.current, service->name);
+
+                if (service->has_same_data)
+                        app_note(app, NOTE(.kind = NOTE_RISK, .is_known = old && old->has_same_data),
+                                 "The data of %s has no copy. A mistake reaches all its instances at once, and could "
+                                 "not be undone. --copy-every 1h makes copies.",
+                                 service->name);
+        }
 }
 
 static void name_uncopied(const App *app, const Version *version) {
@@ -178,6 +199,8 @@ void app_describe_copies(const App *app, const Version *version) {
                 app_note(app, NOTE(.kind = NOTE_LOSS),
                          "The data is no longer copied. To keep copying it, deploy with --copy-every %s.",
                          shell_word(earlier(app, COPY_KEY_EVERY)).text);
+        else if (!has_single_data(version))
+                name_uncopied_same_data(app, version);
         else if (fleet_has_one_machine())
                 app_note(app, uncopied,
                          "The data has no copy, and is lost with its machine. --copy-every 1h makes copies, and "
@@ -187,10 +210,12 @@ void app_describe_copies(const App *app, const Version *version) {
                          "The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.");
         if (*every)
                 name_uncopied(app, version);
+        else if (!*earlier(app, COPY_KEY_EVERY) && has_single_data(version))
+                name_uncopied_same_data(app, version);
         warn_of_unknown_holders(app, to);
 }
 
-/* Appends the volumes of the service's instances that have a home, from fleet_get_volumes(). */
+/* Appends the volumes of the service's instances that have a home, from fleet_get_volumes(). With same_data, one stands for all. */
 static int add_volumes(const App *app, const Service *service, json_t *all, json_t *volumes) {
         const StringList *names = &service->volumes;
         const unsigned replicas = app_replicas(app, service);
@@ -204,8 +229,12 @@ static int add_volumes(const App *app, const Service *service, json_t *all, json
 
                         app_put_instance(names->items[i], number, &name);
                         volume = fleet_find_volume(all, buffer_string(&name) ?: "");
-                        if (*json_text(volume, "machine") && json_array_append(volumes, volume) < 0)
+                        if (!*json_text(volume, "machine"))
+                                continue;
+                        if (json_array_append(volumes, volume) < 0)
                                 return app_out_of_memory(app);
+                        if (volume_has_same_data(volume))
+                                break;
                 }
         }
         return 0;
@@ -228,9 +257,16 @@ static bool is_replaced(const Version *from, const Version *to, const char *name
         return !old || !new || !str_equals(old->unit, new->unit);
 }
 
+static bool is_out_of_reach(const App *app, const Version *version, const Service *service) {
+        for (unsigned number = app_replicas(app, service); service->has_same_data && number > 0; number--)
+                if (application_instance(&app->state, service->name, number)->is_present)
+                        return false;
+        return application_why_away(&app->state, version, service->name);
+}
+
 /* A job that runs endangers all data that it can reach, because a migration reaches its database over the network. */
 static bool is_endangered(const App *app, const Version *from, const Version *to, const Service *service) {
-        if (service->volumes.length == 0 || application_why_away(&app->state, from, service->name))
+        if (service->volumes.length == 0 || is_out_of_reach(app, from, service))
                 return false;
         version_foreach (to, other)
                 if (other->kind == SERVICE_JOB && is_replaced(from, to, other->name))
@@ -238,24 +274,25 @@ static bool is_endangered(const App *app, const Version *from, const Version *to
         return is_replaced(from, to, service->name);
 }
 
-static int copy_group(App *app, const char *name, Pairs *copies) {
+static int copy_group(App *app, const json_t *volume, Pairs *copies) {
+        const char *name = json_text(volume, "name");
         json_auto_t *order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", name, "reason", "deploy"),
                     *transfer = NULL;
         _cleanup_buffer_ Buffer word = BUFFER_INIT, volumes = BUFFER_INIT;
 
-        if (!order || shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
+        if (!order || shell_quote_if_needed(volume_title(volume), &word) < 0 || !buffer_string(&word))
                 return app_out_of_memory(app);
         cli_flush();
         if (fleet_transfer_run(app_group(app), order, &transfer) != 0)
                 return ui_fail(app->ui, "the data of %s could not be copied, so nothing was changed. %s", app->name,
                                app->key ? "Ask the cluster's administrator" : "--no-copy goes on without a copy");
-        copies_join(json_object_get(transfer, "volumes"), &volumes);
+        volume_list_copied(volume, json_object_get(transfer, "volumes"), &volumes);
         printf("  The copy of %s is on %s. To return to it: faering volume rewind %s --to %s\n",
                buffer_string(&volumes) ?: name, fleet_machine_label(json_text(transfer, "to")).text,
                buffer_string(&word), json_text(transfer, "copy"));
         if (*json_text(transfer, "problem"))
                 ui_complain(app->ui, "warning: %s", json_text(transfer, "problem"));
-        return pairs_set(copies, name, json_text(transfer, "copy")) < 0 ? app_out_of_memory(app) : 0;
+        return pairs_set(copies, volume_title(volume), json_text(transfer, "copy")) < 0 ? app_out_of_memory(app) : 0;
 }
 
 /* Appends the volumes that the switch from one version to the other endangers, and that are copied or about to be. */
@@ -289,7 +326,7 @@ int app_preview_copy(App *app, const Version *version, AppCopyScope scope) {
                                  ?: list_endangered(app, app->state.pending, version, scope, &all, volumes);
 
         for (size_t i = 0; i < json_array_size(volumes); i++)
-                if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
+                if (app_list_add(names, volume_title(json_array_get(volumes, i))) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; i < json_array_size(names); i++)
                 app_advise(app, "The change begins with a copy of the volume %s.", json_item(names, i));
@@ -313,7 +350,7 @@ int app_copy_before(App *app, const Version *version, AppCopyScope scope, Pairs 
                             app->state.pending->number);
         printf("Copying the data first\n");
         json_array_foreach (volumes, i, volume) {
-                code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name"), copies) : 0;
+                code = note_group(volume, seen) ? copy_group(app, volume, copies) : 0;
                 if (code != 0 && !app->key && !str_equals(earlier(app, COPY_KEY_TO), wanted(app, version, COPY_KEY_TO)))
                         ui_complain(app->ui, "the new machines for copies count only after a deploy. To use them for "
                                              "this copy, first deploy that change alone");
@@ -337,7 +374,7 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
         const MachineLabel holder = fleet_machine_label(json_text(copy, "machine"));
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
-        copies_join(json_object_get(volume, "group"), &names);
+        volume_list_copied(volume, json_object_get(volume, "group"), &names);
         if (!json_is_object(copy) ||
             (!str_equals(state, "fresh") && !str_equals(state, "local") && age > clock_monotonic() - began)) {
                 if (*problem)
@@ -346,7 +383,7 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
                 return *problem;
         }
         printf("The first copy of %s is on %s%s.\n", buffer_string(&names) ?: "", holder.text,
-               str_equals(json_text(copy, "machine"), json_text(volume, "machine"))
+               str_equals(json_text(copy, "machine"), json_text(volume, "machine")) && !str_equals(state, "fresh")
                        ? ", beside the data. It undoes mistakes, but is lost with that machine"
                        : "");
         if (*problem)

@@ -105,7 +105,9 @@ static void describe_service(const App *app, const Service *service, const char 
                 (void)buffer_append_string(notes, i == 0 ? "data: " : ", ");
                 describe_data(app, service->data.keys.items[i], service->data.values.items[i], notes);
         }
-        if (service->volumes.length > 0)
+        if (service->has_same_data)
+                (void)buffer_append_string(notes, " (the same in each instance)");
+        else if (service->volumes.length > 0)
                 (void)buffer_printf(notes, " (stays on %s)", str_equals(machine, "-") ? "its first machine" : machine);
 }
 
