@@ -2,6 +2,7 @@
  * The seam of fleet/copy/copier.h in memory. A job does what faering-copy does to marks and attributes, in the same
  * order and one step at a time, so that power can fail between any two. The receiver's own mirror admits each request.
  */
+#include <assert.h>
 #include <errno.h>
 
 #include "base/json.h"
@@ -30,6 +31,8 @@ struct CopierJob {
         json_t *json;
         const CopierEvents *events;
         void *userdata;
+        const char *volumes[GROUP_VOLUMES]; /* those of the job, sorted */
+        size_t n_volumes;
         size_t step;
         bool cancelled, pauses;
         Machine *holder;
@@ -39,8 +42,8 @@ struct CopierJob {
 
 /* ---- the shelf ---- */
 
-static FakeDirectory *directory_of(Machine *machine, size_t volume) {
-        return fake_volume_directory(&machine->disk, group_volumes[volume]);
+static FakeDirectory *directory_of(const CopierJob *job, Machine *machine, size_t volume) {
+        return fake_volume_directory(&machine->disk, job->volumes[volume]);
 }
 
 static bool has_data(const FakeDirectory *directory) {
@@ -108,14 +111,17 @@ static int read_source(CopierJob *job, json_t *stamps, Error *error) {
                 tell(job, json_pack("{sb}", "unreadable", true));
                 return error_set(error, -EIO, "a file cannot be read");
         }
-        for (size_t i = 0; i < GROUP_VOLUMES; i++) {
-                const FakeDirectory *directory = directory_of(job->shelf->machine, i);
-                const uint64_t stamp = *copy ? shelf_stamp(job->shelf, copy, group_volumes[i]) : directory->data;
+        for (size_t i = 0; i < job->n_volumes; i++) {
+                const FakeDirectory *directory = directory_of(job, job->shelf->machine, i);
+                const char *source =
+                        json_string_value(json_object_get(json_object_get(job->json, "sources"), job->volumes[i]));
+                const uint64_t stamp =
+                        *copy ? shelf_stamp(job->shelf, copy, source ?: job->volumes[i]) : directory->data;
 
                 if (*copy ? !stamp
-                          : directory->mark != json_amount(json_object_get(job->json, "volumes"), group_volumes[i]))
+                          : directory->mark != json_amount(json_object_get(job->json, "volumes"), job->volumes[i]))
                         return error_set(error, -ENODATA, "the data is not on this machine");
-                (void)json_object_set_new(stamps, group_volumes[i], json_integer((json_int_t)stamp));
+                (void)json_object_set_new(stamps, job->volumes[i], json_integer((json_int_t)stamp));
         }
         return AGAIN;
 }
@@ -159,7 +165,7 @@ static int choose_holder(CopierJob *job, Error *error) {
 
 static int open_volume(CopierJob *job, size_t volume, Error *error) {
         const uint64_t generation = json_amount(job->json, "generation");
-        FakeDirectory *directory = directory_of(job->holder, volume);
+        FakeDirectory *directory = directory_of(job, job->holder, volume);
 
         if (json_amount(job->holder->shelf->committed, json_text(job->json, "transfer")) >=
             json_amount(job->json, "asked"))
@@ -171,25 +177,25 @@ static int open_volume(CopierJob *job, size_t volume, Error *error) {
 }
 
 static int commit_volume(CopierJob *job, size_t volume, Error *error) {
-        FakeDirectory *directory = directory_of(job->holder, volume);
+        FakeDirectory *directory = directory_of(job, job->holder, volume);
 
         if (directory->incoming != json_amount(job->json, "generation"))
                 return error_set(error, TEMPORARY, "the volume is no longer what was being filled");
-        directory->data = json_amount(job->stamps, group_volumes[volume]);
+        directory->data = json_amount(job->stamps, job->volumes[volume]);
         directory->whole = true;
         return AGAIN;
 }
 
 static int send_volumes(CopierJob *job, size_t step, Error *error) {
-        if (step < GROUP_VOLUMES)
+        if (step < job->n_volumes)
                 return open_volume(job, step, error);
-        if (step == GROUP_VOLUMES)
+        if (step == job->n_volumes)
                 return json_flag(job->json, "final") ? read_source(job, job->stamps, error) : ENDED;
-        if (step <= (size_t)2 * GROUP_VOLUMES)
-                return commit_volume(job, step - GROUP_VOLUMES - 1, error);
+        if (step <= 2 * job->n_volumes)
+                return commit_volume(job, step - job->n_volumes - 1, error);
         (void)json_object_set(job->holder->shelf->committed, json_text(job->json, "transfer"),
                               json_object_get(job->json, "asked"));
-        return step == 2 * GROUP_VOLUMES + 1 ? AGAIN : ENDED; /* the answer may still be lost */
+        return step == 2 * job->n_volumes + 1 ? AGAIN : ENDED; /* the answer may still be lost */
 }
 
 static int send_copy(CopierJob *job, size_t step, Error *error) {
@@ -232,6 +238,15 @@ static void commit_aside(CopierJob *job, const char *id, const char *reason) {
         (void)json_object_del(job->shelf->asides, id);
 }
 
+static void note_marks(CopierJob *job, const char *id) {
+        json_t *marks = json_object();
+
+        for (size_t i = 0; i < job->n_volumes; i++)
+                (void)json_object_set_new(marks, job->volumes[i],
+                                          json_integer((json_int_t)directory_of(job, job->shelf->machine, i)->mark));
+        (void)json_object_set_new(job->shelf->marks, id, marks);
+}
+
 static int aside_step(CopierJob *job) {
         const char *id = json_text(job->json, "id");
         FakeDirectory *directory;
@@ -239,19 +254,16 @@ static int aside_step(CopierJob *job) {
         if (json_object_get(job->shelf->copies, id))
                 return ENDED;
         if (!json_object_get(job->shelf->marks, id))
-                (void)json_object_set_new(
-                        job->shelf->marks, id,
-                        json_pack("{sI,sI}", group_volumes[0], (json_int_t)directory_of(job->shelf->machine, 0)->mark,
-                                  group_volumes[1], (json_int_t)directory_of(job->shelf->machine, 1)->mark));
-        if (job->step == GROUP_VOLUMES) {
+                note_marks(job, id);
+        if (job->step == job->n_volumes) {
                 commit_aside(job, id, json_text(job->json, "reason"));
                 return ENDED;
         }
-        directory = directory_of(job->shelf->machine, job->step);
+        directory = directory_of(job, job->shelf->machine, job->step);
         if (!has_data(directory) || (directory->incoming == json_amount(job->json, "generation") && directory->whole))
                 return AGAIN;
         if (directory->incoming == 0 || directory->whole) {
-                json_auto_t *added = json_pack("{s{sI}}", id, group_volumes[job->step], (json_int_t)directory->data);
+                json_auto_t *added = json_pack("{s{sI}}", id, job->volumes[job->step], (json_int_t)directory->data);
 
                 (void)json_object_update_recursive(job->shelf->asides, added);
         }
@@ -263,9 +275,9 @@ static int drop_step(CopierJob *job) {
         const uint64_t generation = json_amount(job->json, "generation");
         FakeDirectory *directory;
 
-        if (job->step == GROUP_VOLUMES)
+        if (job->step == job->n_volumes)
                 return ENDED;
-        directory = directory_of(job->shelf->machine, job->step);
+        directory = directory_of(job, job->shelf->machine, job->step);
         if (directory->content == VOLUME_NOTHING || directory->mark >= generation || directory->incoming > generation)
                 return AGAIN;
         transfers_watch_drop(job->shelf->machine, generation);
@@ -295,15 +307,15 @@ static int sweep_step(CopierJob *job) {
         _cleanup_free_ char *id = str_printf("%s" COPY_REPLACED_SUFFIX, json_text(job->json, "transfer"));
         FakeDirectory *directory;
 
-        if (job->step == GROUP_VOLUMES) {
+        if (job->step == job->n_volumes) {
                 commit_aside(job, id, copy_reason_names[COPY_REPLACED]);
                 return ENDED;
         }
-        directory = directory_of(job->shelf->machine, job->step);
+        directory = directory_of(job, job->shelf->machine, job->step);
         if (directory->incoming == json_amount(job->json, "generation"))
                 *directory = (FakeDirectory){0};
         if (json_object_size(json_object_get(job->json, "back")) > 0)
-                put_back(job, id, group_volumes[job->step], directory);
+                put_back(job, id, job->volumes[job->step], directory);
         return AGAIN;
 }
 
@@ -372,6 +384,21 @@ static void on_step(World *world, Timer *timer) {
         machine_turn(machine);
 }
 
+static int compare_names(const void *a, const void *b) {
+        return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void list_volumes(CopierJob *job) {
+        const char *name;
+        json_t *generation;
+
+        json_object_foreach (json_object_get(job->json, "volumes"), name, generation) {
+                assert(job->n_volumes < GROUP_VOLUMES);
+                job->volumes[job->n_volumes++] = name;
+        }
+        qsort((void *)job->volumes, job->n_volumes, sizeof(*job->volumes), compare_names);
+}
+
 static int start_job(Copier *copier, json_t *json, const CopierEvents *events, void *userdata, CopierJob **ret,
                      Error *error) {
         CopierJob *job = calloc(1, sizeof(*job));
@@ -384,6 +411,7 @@ static int start_job(Copier *copier, json_t *json, const CopierEvents *events, v
                            .events = events,
                            .userdata = userdata,
                            .stamps = json_object()};
+        list_volumes(job);
         world_tell(job->shelf->machine->world, job->shelf->machine, "begins the job %s", json_text(json, "do"));
         go_on(job->shelf->machine->world, job);
         *ret = job;

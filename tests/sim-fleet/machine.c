@@ -331,6 +331,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         applications_watch_unit(machine, name, state);
         network_watch_unit(machine, name, state);
         transfers_watch_unit(machine, name, state);
+        replicas_watch_unit(machine, name, state);
         guards_watch_unit(machine, name, state);
         lock_watch_unit(machine, name, state);
         programs_watch_unit(machine, name, state);
@@ -452,6 +453,7 @@ void machine_power_off(Machine *machine) {
         machine_drop_supervisor(machine);
         machine->up = false;
         transfers_watch_power_off(machine);
+        replicas_watch_power_off(machine);
         network_watch_power_off(machine);
         guards_watch_power_off(machine);
         lock_watch_power_off(machine);

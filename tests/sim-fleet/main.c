@@ -10,6 +10,7 @@
 #include "command.h"
 #include "illness.h"
 #include "recovery.h"
+#include "transfers.h"
 #include "world.h"
 
 enum { JOBS_MAX = 64, SEED_SECONDS_MAX = 120 };
@@ -27,10 +28,10 @@ typedef struct Report {
 typedef struct Arguments {
         char *seeds;
         uint64_t from, to, jobs;
-        bool verbose, help, deploys, recovery, illness;
+        bool verbose, help, deploys, recovery, illness, replicas;
 } Arguments;
 
-/* What runs a seed: world_run(), or with an option deploys_run(), recovery_run() or illness_run(). */
+/* What runs a seed: world_run(), or with an option deploys_run(), recovery_run(), illness_run() or replicas_run(). */
 static void (*run_world)(World *world, uint64_t seed, bool verbose) = world_run;
 
 static void run_seed(uint64_t seed, bool verbose, Report *report) {
@@ -55,7 +56,8 @@ static void print_failure(const Report *report) {
         for (size_t i = world.told > STORY_LINES ? world.told - STORY_LINES : 0; i < world.told; i++)
                 printf("    %s\n", world.story[i % STORY_LINES]);
         printf("    all of it: sim-fleet --seeds %" PRIu64 "-%" PRIu64 " --verbose%s\n", report->seed, report->seed,
-               run_world == deploys_run ? " --deploys" : run_world == recovery_run ? " --recovery" : run_world == illness_run ? " --illness" : "");
+               run_world == deploys_run ? " --deploys" : run_world == recovery_run ? " --recovery" : run_world == illness_run ? " --illness" :
+               run_world == replicas_run ? " --replicas" : "");
 }
 
 /* A seed that does not replay exactly is of no use to anyone: the first one of a range is run twice. */
@@ -205,6 +207,7 @@ int main(int argc, char **argv) {
                 {.name = "deploys", .type = OPTION_SWITCH, .help = "runs the commands for an application instead", .target = &arguments.deploys},
                 {.name = "recovery", .type = OPTION_SWITCH, .help = "runs a group that recovers by itself instead", .target = &arguments.recovery},
                 {.name = "illness", .type = OPTION_SWITCH, .help = "runs machines that fall ill instead", .target = &arguments.illness},
+                {.name = "replicas", .type = OPTION_SWITCH, .help = "runs instances with the same data instead", .target = &arguments.replicas},
                 {.name = "jobs", .type = OPTION_U64, .argument = "N", .help = "processes (default: one for each core)", .target = &arguments.jobs},
                 {.name = "help", .type = OPTION_SWITCH, .help = "prints this", .target = &arguments.help},
                 {.name = NULL},
@@ -221,7 +224,8 @@ int main(int argc, char **argv) {
                         r = arguments_check(&arguments, &left, &error);
                 if (r < 0)
                         fprintf(stderr, "sim-fleet: %s\n", error.text);
-                run_world = arguments.deploys ? deploys_run : arguments.recovery ? recovery_run : arguments.illness ? illness_run : world_run;
+                run_world = arguments.deploys ? deploys_run : arguments.recovery ? recovery_run : arguments.illness ? illness_run :
+                            arguments.replicas ? replicas_run : world_run;
                 r = r < 0 ? 2 : run_range(&arguments);
         }
         free(arguments.seeds);

@@ -22,6 +22,7 @@ sim_fleet_sources = files(
   'queue.c',
   'recovery-watch.c',
   'recovery.c',
+  'replicas.c',
   'schedules.c',
   'stage.c',
   'transfers-watch.c',
@@ -41,5 +42,6 @@ test('sim-fleet', sim_fleet, args: ['--seeds', '1-3'], suite: 'unit', timeout: 1
 test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-recovery', sim_fleet, args: ['--recovery', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-illness', sim_fleet, args: ['--illness', '--seeds', '1-1'], suite: 'unit', timeout: 120)
+test('sim-replicas', sim_fleet, args: ['--replicas', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 # This seed cuts the old home off in the middle of a move.
 test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)

@@ -192,10 +192,7 @@ static void run_round(World *world, TransferKind kind, TransferStep step, bool h
 
 /* ---- a run ---- */
 
-static void start_unit(World *world, const char *name) {
-        _cleanup_free_ char *text =
-                str_printf("[Service]\nExecStart=/bin/%s\n[X-Fleet]\nVolume=%s\nVolume=%s\nCopyEvery=20s\n", name,
-                           group_volumes[0], group_volumes[1]);
+void transfers_start_unit(World *world, const char *name, const char *text) {
         _cleanup_unitfile_ UnitFile file = {0};
         char hash[UNIT_HASH_HEX_SIZE];
         UnitHash digest;
@@ -206,6 +203,14 @@ static void start_unit(World *world, const char *name) {
         (void)registry_put_text(world->seen, hash, text, NULL, NULL);
         (void)registry_create_unit(world->seen, name, hash, NULL, NULL);
         (void)registry_set_desired(world->seen, name, UNIT_LAUNCHED, NULL, NULL);
+}
+
+static void start_unit(World *world, const char *name) {
+        _cleanup_free_ char *text =
+                str_printf("[Service]\nExecStart=/bin/%s\n[X-Fleet]\nVolume=%s\nVolume=%s\nCopyEvery=20s\n", name,
+                           group_volumes[0], group_volumes[1]);
+
+        transfers_start_unit(world, name, text);
 }
 
 void transfers_run(World *world, uint64_t seed, bool verbose) {

@@ -17,6 +17,12 @@ static inline WallUsec world_wall(const World *world) {
 
 /* ---- transfers.c ---- */
 void transfers_run(World *world, uint64_t seed, bool verbose);
+void transfers_start_unit(World *world, const char *name, const char *text);
+
+/* ---- replicas.c. The last two do nothing in other seeds. ---- */
+void replicas_run(World *world, uint64_t seed, bool verbose);
+void replicas_watch_unit(Machine *machine, const char *name, const SupervisorState *state);
+void replicas_watch_power_off(Machine *machine);
 
 /* ---- copier.c: a machine's stored copies, which outlive its power, and its jobs, which end with its daemon ---- */
 Shelf *shelf_new(Machine *machine);

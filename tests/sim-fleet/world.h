@@ -44,6 +44,7 @@ typedef struct World World;
 typedef struct Machine Machine;
 typedef struct Shelf Shelf;
 typedef struct Truth Truth;
+typedef struct Twins Twins;
 typedef struct Tenants Tenants;
 typedef struct Programs Programs;
 typedef struct Visitors Visitors;
@@ -322,6 +323,7 @@ struct World {
         Truth *truth; /* NULL unless the seed is for transfers.c */
         Programs *programs; /* NULL unless the seed is for deploys.c */
         Visitors *visitors; /* likewise */
+        Twins *twins; /* NULL unless the seed is for replicas.c */
         Guards *guards; /* NULL unless the seed is for recovery.c or illness.c */
         Bodies *bodies; /* NULL unless the seed is for illness.c */
         Lock *lock; /* likewise */
