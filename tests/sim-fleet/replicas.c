@@ -274,6 +274,19 @@ static void write_to_all(World *world) {
                 data_of(home_of(world, i), i)->data = world->twins->stamp;
 }
 
+/* The lead's decision takes only a moment to reach the other parts, which chance would hardly hit. */
+static void await_decision(World *world) {
+        const char *id = world->twins->orders[0].id;
+
+        for (const Usec end = world->now + 20 * USEC_PER_SEC; !world->failed && world->now < end;
+             pass(world, USEC_PER_MSEC)) {
+                const RegistryTransfer *lead = registry_transfer(world->seen, id);
+
+                if (lead && lead->record.step >= STEP_SWITCHING)
+                        return;
+        }
+}
+
 static void go_back(World *world, TransferKind kind) {
         world_tell(world, NULL, "now: a %s", transfer_kind_names[kind]);
         for (size_t i = 0; kind == TRANSFER_RECOVER && i < INSTANCES; i++)
@@ -284,6 +297,10 @@ static void go_back(World *world, TransferKind kind) {
         order(world, kind);
         if (draw(world, 6) == 0) /* somebody else has had the same idea */
                 (void)order_once(world, kind);
+        if (draw(world, 4) == 0) {
+                await_decision(world);
+                meddle(world);
+        }
         for (uint64_t left = draw(world, 3); left > 0; left--) {
                 pass(world, draw(world, kind == TRANSFER_REWIND ? 6 * USEC_PER_SEC : 3 * USEC_PER_SEC));
                 meddle(world);
