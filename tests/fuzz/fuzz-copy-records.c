@@ -7,15 +7,18 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
+static void check_key(const char *name) {
+        _cleanup_free_ char *key = copy_volume_key(name);
+
+        assert(key && *key && !strchr(key, '/') && !str_equals(key, ".") && !str_equals(key, ".."));
+}
+
 static void check_keys(json_t *volumes) {
         const char *name;
         json_t *value;
 
-        json_object_foreach (volumes, name, value) {
-                _cleanup_free_ char *key = copy_volume_key(name);
-
-                assert(key && *key && !strchr(key, '/') && !str_equals(key, ".") && !str_equals(key, ".."));
-        }
+        json_object_foreach (volumes, name, value)
+                check_key(name);
 }
 
 static void try_manifest(const char *text) {
@@ -32,11 +35,15 @@ static void try_manifest(const char *text) {
 static void try_transfer(const char *text) {
         _cleanup_(transfer_deinit) Transfer transfer = {0}, again = {0};
         _cleanup_buffer_ Buffer written = BUFFER_INIT;
+        const char *name;
+        json_t *source;
 
         if (transfer_read(text, &transfer) < 0)
                 return;
         assert(!strpbrk(transfer.id, "/.") && !strpbrk(transfer.copy, "/."));
         check_keys(transfer.volumes);
+        json_object_foreach (transfer.sources, name, source)
+                check_key(json_as_text(source));
         assert(transfer_write(&transfer, &written) == 0);
         assert(transfer_read(buffer_string(&written), &again) == 0);
         assert(again.step == transfer.step && str_equals(transfer_worker(&again), transfer_worker(&transfer)));

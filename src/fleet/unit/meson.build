@@ -37,7 +37,7 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/data/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'application-keys', 'container-use', 'glob', 'guarded', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'request-wait', 'resources', 'run-mounts', 'unit', 'validate', 'verdict', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'guarded', 'health-check', 'host-name', 'lint', 'network-keys', 'programs', 'request-wait', 'resources', 'run-mounts', 'same-data', 'unit', 'validate', 'verdict', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shlex
+import subprocess
 from collections.abc import Iterator
 
 import pytest
@@ -13,6 +14,7 @@ from applications import Application, prepare, service
 from copies import NAMED_VOLUMES
 from fleets import wait_for
 from machines import Machines
+from released_build import older_programs, upgrade_programs
 from shops import printed
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
@@ -192,3 +194,40 @@ def test_a_missing_instance_is_no_outage_and_is_replaced_without_its_name(shop):
     shop.faering("machine uncordon m5")
     wait_for("it runs on the new machine", lambda: (row := shop.ps()["db.3"])["machine"] == "m5" and row["state"] == "running")
     assert shop.rows() == ["d", "d", ""]
+
+
+@pytest.mark.full
+def test_after_a_fall_back_the_instances_run_and_a_rewind_waits(tmp_path):
+    with Machines(tmp_path, 4, programs=older_programs(tmp_path, "3c89e9ec")) as machines:
+        prepare(machines)
+        for name in machines.names:
+            machines.sh(name, "mkdir -p /srv/gate; touch /srv/gate/lead /srv/gate/whole")
+        shop = Shop(machines, "shop", {"db": DB})
+        upgrade_programs(machines, ["m1", "m2", "m3"])
+        assert "Upgrade all machines first" in shop.try_deploy().stderr
+        upgrade_programs(machines, ["m4"])
+        shop.deploy()
+        shop.fill("a", "a", "a")
+        shop.faering("volume copy shop.db")
+        shop.fill("b", "b", "b")
+        starts = shop.starts()
+
+        upgrade_programs(machines, ["m4"], "programs")
+        assert "m4 runs a release that cannot take all instances back" in shop.faering("volume rewind shop.db --to latest --yes", 1)
+        upgrade_programs(machines, ["m1", "m2", "m3"], "programs")
+        shop.wait_green()
+        assert shop.starts() == starts and shop.rows() == ["b"] * 3
+
+        upgrade_programs(machines)
+        shop.wait_green()
+        machines.sh("m4", "kill -STOP $(pidof faering-containers)")  # Its instance cannot stop, so the rewind stays under way.
+        with subprocess.Popen(machines.command("exec", "m1", "--", "faering", "volume", "rewind", "shop.db", "--to", "latest", "--yes")) as rewind:
+            wait_for("all volumes are held", lambda: [row["state"] for row in shop.volumes()] == ["held"] * 3)
+            rewind.kill()
+        upgrade_programs(machines, source="programs")
+        with Application(machines, "other", {"web": service(volumes=["/files"])}) as other:
+            other.deploy()
+        assert [row["state"] for row in shop.volumes()] == ["held"] * 3
+        upgrade_programs(machines)
+        shop.wait_green()
+        assert shop.rows() == ["a"] * 3
