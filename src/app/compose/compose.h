@@ -12,6 +12,10 @@
 
 enum { COMPOSE_FILE_MAX = 8 * 1024 * 1024 };
 
+/* `include` and `extends` name a project that Faering ships as "faering:NAME". Its files have the paths /faering:NAME/…. */
+#define COMPOSE_SHIPPED "faering:"
+#define COMPOSE_SHIPPED_FILE "compose.yaml"
+
 typedef struct ComposeDisk {
         /* Appends the file at the absolute `path` to `content`, which has a limit. -errno, such as -ENOENT or -EISDIR. */
         int (*read)(void *userdata, const char *path, Buffer *content);
@@ -19,6 +23,7 @@ typedef struct ComposeDisk {
 } ComposeDisk;
 
 struct ComposeProject;
+struct Editions;
 
 typedef struct ComposeRequest {
         const char *directory;                 /* the absolute working directory */
@@ -36,6 +41,9 @@ typedef struct ComposeRequest {
         /* Changes the model at the end of compose_load(), and gets `adaptation`. -ENOMEM. May be NULL. */
         int (*adapt)(struct ComposeProject *project, const void *adaptation);
         const void *adaptation;
+        /* Is called before the disk is asked for the files of a shipped project. `name` is as it was written. May be NULL. */
+        int (*open_shipped)(struct Editions *editions, const char *name, Error *error);
+        struct Editions *editions;
 } ComposeRequest;
 
 typedef enum ComposeInputKind {
@@ -83,6 +91,8 @@ typedef struct ComposeProject {
         json_t *covered; /* service → name → what env_file gives without the stored variables, or null, where that differs */
         StringList overrides; /* the Compose files after the first, named as in an input */
         StringList files;     /* all that were read, likewise */
+        json_t *shipped;      /* its keys are the names of the shipped projects that were opened */
+        json_t *shipped_for;  /* service → an object whose keys are those of them that it comes from */
         ComposeInput *inputs;
         size_t n_inputs, inputs_capacity;
         ComposePlaces *places;
@@ -124,3 +134,6 @@ bool compose_bind_is_relative(const ComposeProject *project, const json_t *volum
 
 /* Whether it was written with ~. */
 bool compose_bind_is_in_home(const ComposeProject *project, const json_t *volume);
+
+/* Whether the absolute path lies in a shipped project that was opened. No disk has such a file. */
+bool compose_is_shipped(const ComposeProject *project, const char *path);

@@ -16,6 +16,8 @@ json_t *file_load(Loader *l, const json_t *path, bool optional, Buffer *content)
         if (l->r < 0)
                 return NULL;
         name = name && name[0] == '/' ? name + 1 : json_as_text(path);
+        if (compose_is_shipped(l->project, json_as_text(path)))
+                name = shipped_name_file(l->project, json_as_text(path));
         r = l->disk->read(l->disk->userdata, json_as_text(path), &file);
         if (optional && (r == -ENOENT || r == -EISDIR || r == -ENOTDIR))
                 return NULL;

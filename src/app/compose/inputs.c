@@ -11,7 +11,10 @@
 const char *inputs_name_file(Loader *l, const char *path) {
         _cleanup_free_ char *whole = path_resolve(l->request->directory, path);
         const char *rest = whole ? text_after(whole, l->project_directory) : NULL;
+        const char *shipped = shipped_name_file(l->project, path);
 
+        if (shipped)
+                return json_as_text(model_text(l, NULL, slice_from(shipped)));
         if (rest && *rest == '/')
                 return json_as_text(model_new(l, NULL, json_string(rest + 1) ?: json_string("?")));
         return json_as_text(model_new(l, NULL, json_string(whole) ?: json_string("?")));
@@ -75,6 +78,8 @@ void inputs_add(Loader *l, ComposeInput input) {
         const char **const texts[] = {&input.service, &input.key, &input.entry, &input.variable};
         ComposeProject *project = l->project;
 
+        /* Every deploy has the files of a shipped project, so their values are as good as defaults. */
+        input.is_default |= input.file && shipped_name_file(l->project, input.file);
         /* Each input makes a node, and so counts towards the project's limits. */
         input.file = input.file && *input.file ? inputs_name_file(l, input.file) : json_as_text(model_null(l, NULL));
         for (size_t i = 0; l->r == 0 && i < ARRAY_SIZE(texts); i++)

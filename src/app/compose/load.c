@@ -145,6 +145,7 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
         base = shape_merge(l, &schema_service, base, service);
         if (l->r == 0 && json_object_update(service, base) < 0)
                 loader_check(l, -ENOMEM);
+        shipped_mark(l, service, json_as_text(path));
         return service;
 }
 
@@ -174,6 +175,14 @@ static void add_variables(Loader *l, const json_t *paths, const json_t *from) {
                 loader_check(l, -ENOMEM);
 }
 
+/* The user's own files must not have their relative paths in a shipped project. */
+static const json_t *find_first_own(Loader *l, const json_t *paths) {
+        for (size_t i = 0; i < json_array_size(paths); i++)
+                if (!compose_is_shipped(l->project, json_item(paths, i)))
+                        return json_array_get(paths, i);
+        return json_array_get(paths, 0);
+}
+
 static json_t *load_included(Loader *l, const json_t *include, const Chain *chain) {
         const json_t *paths = json_object_get(include, "path"), *first = json_array_get(paths, 0);
         const char *directory = l->directory, *own = json_text(include, "project_directory");
@@ -186,7 +195,7 @@ static json_t *load_included(Loader *l, const json_t *include, const Chain *chai
                         return loader_fail(l, first, "this file includes itself, directly or through others");
         if (!descend(l, first))
                 return NULL;
-        l->directory = own[0] ? own : directory_of(l, first);
+        l->directory = own[0] ? own : directory_of(l, find_first_own(l, paths));
         l->values += json_object_size(variables);
         l->variables = model_new(l, include, json_copy(variables));
         add_variables(l, json_object_get(include, "env_file"), include);
@@ -242,7 +251,7 @@ static json_t *merge_document(Loader *l, json_t *model, const Source *source, si
         services = json_object_get(document, "services");
         files = model_new(l, document, json_object());
         json_object_foreach (services, name, service)
-                (void)extend(l, services, resets, name, files);
+                shipped_mark(l, extend(l, services, resets, name, files), chain->path);
         return shape_merge(l, &schema_project, model, document);
 }
 
@@ -297,9 +306,13 @@ static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer) {
                 set_name(l, sources, n);
         for (size_t i = 0; i < n; i++) {
                 const Chain chain = {json_as_text(json_array_get(paths, i)), outer};
+                const char *directory = l->directory;
 
+                if (compose_is_shipped(l->project, chain.path))
+                        l->directory = directory_of(l, json_array_get(paths, i));
                 for (size_t k = 0; l->r == 0 && k < sources[i].tree.root->length; k++)
                         model = merge_document(l, model, &sources[i], k, &chain);
+                l->directory = directory;
                 config_tree_deinit(&sources[i].tree);
         }
         if (!outer && json_object_size(model) == 0)
@@ -436,6 +449,7 @@ int compose_load(const ComposeRequest *request, const ComposeDisk *disk, Compose
         paths = find_files(l);
         l->project_directory = str_equals(l->directory, "/") ? "" : l->directory;
         model = load_model(l, paths, NULL);
+        shipped_collect(l, model);
         inputs_collect_model(l, model);
         project.model = shape_finish(l, &schema_project, "the file", model);
         if (l->r < 0)

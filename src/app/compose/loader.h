@@ -121,6 +121,18 @@ json_t *document_convert(Loader *l, const json_t *start, const ConfigEntry *docu
 /* Removes these paths from what earlier files have said. */
 void document_reset(Loader *l, json_t *model, json_t *resets);
 
+/* ---- shipped.c ---- */
+
+/* For Field.expand. Both give the file of a shipped project for "faering:NAME". */
+json_t *form_included(Loader *l, json_t *value);
+json_t *form_extended(Loader *l, json_t *value);
+/* "faering:NAME/FILE" for such a file, whether `path` is that name or the absolute path. Otherwise NULL. */
+const char *shipped_name_file(const ComposeProject *project, const char *path);
+/* If the file at `path` is shipped, this notes in the service that it comes from there. */
+void shipped_mark(Loader *l, json_t *service, const char *path);
+/* Moves these notes from the merged model to the project. */
+void shipped_collect(Loader *l, json_t *model);
+
 /* ---- variables.c ---- */
 
 /* Objects in which a variable is looked up, in this order. */

@@ -24,6 +24,7 @@
 
 static const Field text = TEXT(NULL), word = WORD(NULL), path = TEXT(NULL, .expand = form_path);
 static const Field context = TEXT(NULL, .expand = form_context), server = TEXT(NULL, .expand = form_dns);
+static const Field included = TEXT(NULL, .expand = form_included);
 
 static const Field file_use = OBJECT(
         NULL,
@@ -220,7 +221,7 @@ static const Field service[] = {
         LIST("env_file", env_file, .flags = FIELD_SINGLE, .identify = identify_path),
         PAIRS("environment", .flags = FIELD_NULLABLE),
         LIST("expose", word, .identify = identify_text),
-        OBJECT("extends", KEYS(TEXT("file", .expand = form_path), TEXT("service")), .expand = form_extends),
+        OBJECT("extends", KEYS(TEXT("file", .expand = form_extended), TEXT("service")), .expand = form_extends),
         DISTINCT("external_links"),
         HOSTS,
         LIST("gpus", device_request, .expand = form_gpus),
@@ -304,7 +305,7 @@ static const Field model = OBJECT(NULL, KEYS(INTEGER("context_size"), TEXT("mode
 
 static const Field include =
         OBJECT(NULL,
-               KEYS(LIST("env_file", path, .flags = FIELD_SINGLE), LIST("path", context, .flags = FIELD_SINGLE),
+               KEYS(LIST("env_file", path, .flags = FIELD_SINGLE), LIST("path", included, .flags = FIELD_SINGLE),
                     TEXT("project_directory", .expand = form_path)),
                .expand = form_file);
 

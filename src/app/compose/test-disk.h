@@ -4,15 +4,18 @@
 
 #include "app/compose/compose.h"
 
+/* The files of shipped projects have their absolute paths there. */
 static inline int read_bundle(void *userdata, const char *path, Buffer *content) {
         Slice rest = *(const Slice *)userdata, name = slice_from("compose.yaml");
 
-        if (!str_starts_with(path, "/project/"))
+        if (str_starts_with(path, "/project/"))
+                path += strlen("/project/");
+        else if (!str_starts_with(path, "/" COMPOSE_SHIPPED))
                 return -ENOENT;
         for (;;) {
                 const char *end = rest.data + rest.length, *next = memmem(rest.data, rest.length, "\n== ", 4);
 
-                if (slice_equals(name, slice_from(path + strlen("/project/"))))
+                if (slice_equals(name, slice_from(path)))
                         return buffer_append(content, rest.data, (size_t)((next ?: end) - rest.data));
                 if (!next)
                         return -ENOENT;
