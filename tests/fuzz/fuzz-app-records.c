@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "app/model/application.h"
+#include "app/model/edition.h"
 #include "app/model/queue.h"
 #include "base/encode.h"
 
@@ -27,6 +28,18 @@ static void check_version(const json_t *record) {
         assert(written && version_read(written, &again) == 0 && version_has_same_services(version, again));
 }
 
+static void check_edition(const json_t *record) {
+        _cleanup_edition_ Edition *edition = NULL, *again = NULL;
+        _cleanup_buffer_ Buffer archive = BUFFER_INIT;
+        json_auto_t *written = NULL;
+
+        if (edition_read(record, &edition, NULL) < 0)
+                return;
+        written = edition_write(edition);
+        assert(written && edition_read(written, &again, NULL) == 0 && editions_agree(edition, again, ""));
+        assert(edition_pack(edition, "", &archive) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         const Slice text = {length ? (const char *)bytes : "", length};
         json_auto_t *record = json_loadb(text.data, text.length, 0, NULL);
@@ -42,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         if (json_is_object(record)) {
                 check_head(record);
                 check_version(record);
+                check_edition(record);
         }
         assert(instances_read(&instances, "shop", record) == 0);
         instances_foreach (&instances, instance)

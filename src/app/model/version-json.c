@@ -144,6 +144,20 @@ static int read_inputs(const json_t *record, ServiceInputs *inputs) {
         return list_read(json_object_get(record, "names"), &inputs->names);
 }
 
+static int read_editions(Service *service, json_t *editions) {
+        const json_t *record;
+        const char *project;
+
+        json_object_foreach (editions, project, record) {
+                const ServiceEdition edition = {project, json_count(record, "number"), json_text(record, "digest"),
+                                                json_text(record, "bundle"), json_flag(record, "built")};
+
+                if (service_set_edition(service, edition) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int read_service(Version *version, const char *name, const json_t *record, const json_t *notes) {
         Service *service = version_add_service(version, name);
 
@@ -179,6 +193,8 @@ static int read_service(Version *version, const char *name, const json_t *record
         if (service_read_image(service, json_object_get(record, "image")) < 0)
                 return -ENOMEM;
         if (keep_text(&service->room, json_text(notes, "source"), &service->source) < 0)
+                return -ENOMEM;
+        if (read_editions(service, json_object_get(notes, "editions")) < 0)
                 return -ENOMEM;
         service->context_mode = json_count(notes, "contextMode");
         if (keep_text(&service->room, json_text(notes, "contextCheckout"), &service->context_checkout) < 0)
@@ -304,6 +320,19 @@ static json_t *write_inputs(const ServiceInputs *inputs) {
                          json_from_list(&inputs->uploaded));
 }
 
+static json_t *write_editions(const Service *service) {
+        json_auto_t *editions = json_object();
+
+        service_editions_foreach (service, edition) {
+                json_t *record = json_pack("{s:I, s:s, s:s, s:b}", "number", (json_int_t)edition->number, "digest",
+                                           edition->digest, "bundle", edition->bundle, "built", edition->is_built_from);
+
+                if (json_object_set_new(editions, edition->project, record) < 0)
+                        return NULL;
+        }
+        return take_ptr(editions);
+}
+
 static json_t *write_notes(const Service *service) {
         json_auto_t *notes =
                 json_pack("{s:o*, s:b, s:b, s:b, s:b, s:b, s:s*, s:o*}", "inputs", write_inputs(&service->inputs),
@@ -319,6 +348,8 @@ static json_t *write_notes(const Service *service) {
         if (set_unless_empty(notes, "severalWritersAt", json_from_list(&service->several_writers_at)) < 0)
                 return NULL;
         if (*service->source && json_object_set_new(notes, "source", json_string(service->source)) < 0)
+                return NULL;
+        if (set_unless_empty(notes, "editions", write_editions(service)) < 0)
                 return NULL;
         if (service->context_mode > 0 &&
             json_object_update_new(notes, json_pack("{s:i, s:s}", "contextMode", (int)service->context_mode,

@@ -46,6 +46,7 @@ static void service_free(Service *service) {
         pairs_deinit(&service->redirects);
         pairs_deinit(&service->data);
         free(service->cluster);
+        free(service->editions);
         free(service->needs);
         free(service->writes);
         free(service);
@@ -231,4 +232,70 @@ int service_check_replicas(const Service *service, uint64_t replicas, Error *err
                                  "share a machine. Use --publish instead of the port, or give a range of ports",
                                  service->name, service->ports.items[0]);
         return 0;
+}
+
+/* ---- editions of shipped projects ---- */
+
+const ServiceEdition *service_edition(const Service *service, const char *project) {
+        if (!service)
+                return NULL;
+        service_editions_foreach (service, edition)
+                if (str_equals(edition->project, project))
+                        return edition;
+        return NULL;
+}
+
+int service_set_edition(Service *service, ServiceEdition edition) {
+        const ServiceEdition *earlier = service_edition(service, edition.project);
+        const size_t place = earlier ? (size_t)(earlier - service->editions) : service->n_editions;
+
+        if (keep_text(&service->room, edition.project, &edition.project) < 0 ||
+            keep_text(&service->room, edition.digest, &edition.digest) < 0 ||
+            keep_text(&service->room, edition.bundle, &edition.bundle) < 0 ||
+            array_reserve(&service->editions, &service->editions_capacity, place + 1) < 0)
+                return -ENOMEM;
+        service->editions[place] = edition;
+        service->n_editions = max_of(service->n_editions, place + 1);
+        return 0;
+}
+
+int service_take_editions(Service *to, const Service *from) {
+        bool differ = to->n_editions != from->n_editions;
+
+        service_editions_foreach (from, edition) {
+                const ServiceEdition *own = service_edition(to, edition->project);
+
+                differ |= !own || !str_equals(own->bundle, edition->bundle) ||
+                          own->is_built_from != edition->is_built_from;
+        }
+        if (!differ)
+                return 0;
+        to->n_editions = 0;
+        service_editions_foreach (from, edition)
+                if (service_set_edition(to, *edition) < 0)
+                        return -ENOMEM;
+        return 1;
+}
+
+const ServiceEdition *version_edition(const Version *version, const char *project) {
+        const ServiceEdition *newest = NULL;
+
+        version_foreach (version, service) {
+                const ServiceEdition *edition = service_edition(service, project);
+
+                if (edition && (!newest || edition->number > newest->number))
+                        newest = edition;
+        }
+        return newest;
+}
+
+const Service *version_find_left_behind(const Version *version, const char *project, unsigned number,
+                                        const StringList *named) {
+        version_foreach (version, service) {
+                const ServiceEdition *edition = service_edition(service, project);
+
+                if (edition && edition->number < number && !string_list_contains(named, service->name))
+                        return service;
+        }
+        return NULL;
 }

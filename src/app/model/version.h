@@ -85,6 +85,15 @@ typedef struct ServiceInputs {
                 uploaded; /* the container's paths near the top of read-only folders that are too large for its bundle */
 } ServiceInputs;
 
+/* The edition of a shipped project that a service was made from. */
+typedef struct ServiceEdition {
+        const char *project; /* such as "postgres" */
+        unsigned number;
+        const char *digest; /* edition_digest() */
+        const char *bundle; /* that has its files */
+        bool is_built_from; /* they are the context of the service's build */
+} ServiceEdition;
+
 /* As a source: the service's Compose files use no variable, so they need not be kept. */
 #define SERVICE_NO_VARIABLES "none"
 
@@ -97,6 +106,8 @@ typedef struct Service {
         const char *source; /* the bundle with its Compose files, or SERVICE_NO_VARIABLES; "": none was kept */
         ServiceImage image;
         ServiceInputs inputs;
+        ServiceEdition *editions;
+        size_t n_editions, editions_capacity;
         /* The mode of the top folder of its build's context as that was packed, or 0, and the checkout that had this mode. */
         unsigned context_mode;
         const char *context_checkout;
@@ -203,6 +214,26 @@ bool bridge_changes(const json_t *from, const json_t *to, const char *name);
 
 /* -ENOMEM. */
 int service_add_need(Service *service, const char *other, NeedKind kind, bool is_optional);
+
+#define service_editions_foreach(service, edition)                                                                     \
+        for (const ServiceEdition *edition = (service)->editions;                                                      \
+             (edition) && (edition) < (service)->editions + (service)->n_editions; (edition)++)
+
+/* NULL: the service is NULL, or does not come from that shipped project. */
+const ServiceEdition *service_edition(const Service *service, const char *project);
+
+/* Adds a copy, which replaces the service's edition of the same project. -ENOMEM. */
+int service_set_edition(Service *service, ServiceEdition edition);
+
+/* Gives `to` the editions of `from`, and no others. 1 if it had others. -ENOMEM. */
+int service_take_editions(Service *to, const Service *from);
+
+/* The newest edition of that project that one of its services has, or NULL. `version` may be NULL. */
+const ServiceEdition *version_edition(const Version *version, const char *project);
+
+/* A service that is not `named`, and has an edition of the project before `number`; or NULL. They change editions together. */
+const Service *version_find_left_behind(const Version *version, const char *project, unsigned number,
+                                        const StringList *named);
 
 /* The existing one, or else a new one. NULL without memory. */
 ServiceNetwork *service_join(Service *service, const char *network);
