@@ -105,6 +105,7 @@ if with_tests
   endforeach
 endif
 
+test('editions', find_program('tools/editions.py'), args: ['--check'], suite: 'unit')
 test('layers', find_program('tools/check-layers'), args: [meson.project_source_root()], suite: 'unit')
 
 # Fuzzers: with -Dfuzz=true as libFuzzer programs; otherwise each runs its corpus, and mutations of it from a fixed seed,

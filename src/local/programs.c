@@ -9,10 +9,13 @@
 #include <sys/stat.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 
 enum { COPY_PIECE = 1 << 20 };
 
 #define UNITS "usr/lib/systemd/system"
+#define EXAMPLES "usr/share/faering/examples"
+#define EDITION_SUFFIX ".edition"
 #define KEEPER_COMMAND "faering cluster keep --"
 
 /* ---- copying and linking ---- */
@@ -142,6 +145,43 @@ static int take_all(const Gathering *g, const char *from, const char *prefix, co
         return r;
 }
 
+/* Copies a file, or a folder with all that is in it. */
+// NOLINTNEXTLINE(misc-no-recursion): the kernel limits the length of a path
+static int take_tree(const Gathering *g, const char *from, const char *folder, const char *name, Error *error) {
+        _cleanup_free_ char *source = str_printf("%s/%s", from, name), *below = str_printf("%s/%s", folder, name);
+        _cleanup_free_ char *made = str_printf("%s/%s", g->to, folder);
+        _cleanup_string_list_ StringList names = {0};
+        int r = source && below && made ? file_make_folder(made, 0755, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        if (!folder_has_entries(source))
+                return take(g, source, folder, name, error);
+        r = folder_list(source, "", &names, error);
+        for (size_t i = 0; r >= 0 && i < names.length; i++)
+                r = take_tree(g, source, below, names.items[i], error);
+        return r;
+}
+
+/* The projects that a Compose file can include. `place` is their folder, as seen from the running program. */
+static int take_shipped(const Gathering *g, const char *own, const char *place, Error *error) {
+        _cleanup_free_ char *from = str_printf("%s/%s", own, place), *earlier = str_printf("%s/" EXAMPLES, g->to);
+        _cleanup_string_list_ StringList files = {0};
+        int r = from && earlier ? file_remove_tree(earlier, error) : -ENOMEM;
+
+        if (r >= 0)
+                r = folder_list(from, EDITION_SUFFIX, &files, error);
+        for (size_t i = 0; r >= 0 && i < files.length; i++) {
+                char *name = files.items[i];
+
+                r = take_tree(g, from, EXAMPLES, name, error);
+                name[strlen(name) - strlen(EDITION_SUFFIX)] = '\0';
+                if (r >= 0)
+                        r = take_tree(g, from, EXAMPLES, name, error);
+        }
+        return r;
+}
+
 /* One folder for each of our subjects, the running program in one of them. */
 static int gather_from_build(const Gathering *g, const char *own, Error *error) {
         static const char *const subjects[] = {"store", "fleet", "data/copier", "containers", "containers/shim", "units/supervisor/embedded/shim", "app/runner", "host/boot", "local"};
@@ -154,6 +194,8 @@ static int gather_from_build(const Gathering *g, const char *own, Error *error) 
 
                 r = path ? take_all(g, path, "faering-", "", "usr/sbin", error) : -ENOMEM;
         }
+        if (r >= 0)
+                r = take_shipped(g, own, "../../data/examples", error);
         return r < 0 ? r : take_all(g, units, "", ".service", UNITS, error);
 }
 
@@ -166,6 +208,8 @@ static int gather_from_installation(const Gathering *g, const char *own, Error *
                 r = take_all(g, own, "faering-", "", "usr/sbin", error);
         if (r >= 0)
                 r = take_all(g, helpers, "faering-", "", "usr/sbin", error);
+        if (r >= 0)
+                r = take_shipped(g, own, "../share/faering/examples", error);
         return r < 0 ? r : take_all(g, FAERING_UNITDIR, "faering-", ".service", UNITS, error);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Our own programs and units, gathered in one folder as they lie in a machine: usr/bin, usr/sbin,
- * usr/lib/systemd/system. Each machine's disk gets links to the files. (A second lower layer of the machine's overlay
+ * usr/lib/systemd/system, and the shipped projects in usr/share. Each machine's disk gets links to the files. (A second lower layer of the machine's overlay
  * cannot hold them: the kernel refuses a lower layer that lies within another, and the host's root is one.)
  */
 #include "base/error.h"
