@@ -68,7 +68,8 @@ typedef struct AppDraft {
          *   "binds"      its absolute paths, but for those of the system
          *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
          *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets.
-         *                With "buildsLast", it is built only if the named image cannot be had
+         *                With "buildsLast", it is built only if the named image cannot be had. With "isKept", the same build
+         *                has given the image that runs
          *   "unit"       the settings that unit-text.c writes
          *   "bundle"     the entries of its bundle, once the caller has gathered them
          *   "model"      the service in Compose's model

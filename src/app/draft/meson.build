@@ -25,6 +25,7 @@ app_sources = files(
   'same-data.c',
   'schedule.c',
   'several-writers.c',
+  'shipped.c',
   'store.c',
   'traefik.c',
   'unit-settings.c',
@@ -33,5 +34,5 @@ app_sources = files(
 libapp = static_library('app', app_sources, dependencies: [compose_dep, app_model_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, app_model_dep])
 
-unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'owners', 'partial', 'placement', 'records', 'revise-variables', 'sharing']}]
+unit_tests += [{'folder': 'app/draft', 'dependencies': [app_dep], 'names': ['binds', 'choice', 'draft', 'guard', 'own-proxy', 'owners', 'partial', 'placement', 'records', 'revise-variables', 'sharing', 'shipped']}]
 fuzzers += [{'name': 'app', 'dependencies': [app_dep]}, {'name': 'app-records', 'dependencies': [app_dep]}, {'name': 'own-proxy', 'dependencies': [app_dep]}]

@@ -307,6 +307,10 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         json_auto_t *closed = json_pack("{s:{s:s}}", "closed", path, place);
         int r = 0;
 
+        if (compose_is_shipped(service->project, path))
+                return compose_refuse(service->project, mount, NULL, error,
+                                      "%s is a part of a shipped project, and cannot hold data. Use a volume",
+                                      path + 1);
         shown = place ? str_printf("%s/%s", volume.text, place) : NULL;
         if (!shown || json_object_set_new(service->container, "folder", json_string(volume.text)) < 0)
                 return -ENOMEM;

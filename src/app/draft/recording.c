@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "app/draft/shipped.h"
 #include "base/encode.h"
 #include "base/json.h"
 
@@ -47,6 +48,14 @@ int recording_note_look(json_t *recording, const char *path, const AppSource *so
 
 int recording_note_supplied(json_t *recording, Slice name, const char *value) {
         return note(recording, "supplied", name, json_string(value));
+}
+
+int recording_note_build(json_t *recording, const char *service, const char *digest) {
+        return note(recording, "builds", slice_from(service), json_string(digest));
+}
+
+const char *recording_build(const json_t *recording, const char *service) {
+        return json_text(json_object_get(recording, "builds"), service);
 }
 
 static bool is_name_letter(char letter) {
@@ -109,6 +118,48 @@ int recording_note_request(json_t *recording, const ComposeRequest *request, con
         if (json_object_update_new(recording, members) < 0)
                 return -ENOMEM;
         return note_environment(recording, request->environment);
+}
+
+/* ---- changing ---- */
+
+static void forget_edition(json_t *section, const Edition *edition) {
+        const char *path;
+        json_t *value;
+        void *next;
+
+        json_object_foreach_safe(section, next, path, value) {
+                if (shipped_path_inside(edition, path))
+                        (void)json_object_del(section, path);
+        }
+}
+
+/* Only a replay would show which of its files are read, so all are noted. */
+int recording_set_edition(json_t *recording, const Edition *edition) {
+        forget_edition(json_object_get(recording, "files"), edition);
+        forget_edition(json_object_get(recording, "paths"), edition);
+        edition_foreach (edition, entry) {
+                _cleanup_free_ char *path =
+                        str_printf("/" COMPOSE_SHIPPED "%s%s%s", edition->name, *entry->path ? "/" : "", entry->path);
+                const AppSource source = shipped_look(edition, entry->path);
+                const int result = entry->kind == EDITION_FOLDER ? -EISDIR : 0;
+
+                if (!path || recording_note_file(recording, path, result, buffer_text(&entry->content)) < 0 ||
+                    recording_note_look(recording, path, &source) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* As in a replay, a stored variable that has changed counts more than the shell did. */
+int recording_set_stored(json_t *recording, json_t *stored) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (stored, name, value)
+                if (!json_equal(value, json_object_get(recording_stored(recording), name)))
+                        (void)json_object_del(json_object_get(recording, "shell"), name);
+        (void)json_object_del(recording, "stored");
+        return stored && json_object_set(recording, "stored", stored) < 0 ? -ENOMEM : 0;
 }
 
 /* ---- replaying ---- */

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <tar.h>
 
+#include "base/path.h"
 #include "client/docker/client.h"
 #include "containers/dockerfile/dockerfile.h"
 #include "containers/dockerfile/ignore.h"
@@ -344,6 +345,29 @@ int build_context_open_folder(const char *folder, const char *dockerfile, BuildC
                 r = -errno;
         if (r >= 0)
                 r = start_tar(&context, root, names, error);
+        if (r < 0)
+                return r;
+        *ret = context;
+        context = (BuildContext){.archive = -1};
+        return 0;
+}
+
+int build_context_open_packed(int archive, const char *folder, const char *dockerfile, BuildContext *ret,
+                              Error *error) {
+        _cleanup_(build_context_deinit) BuildContext context = {.archive = fcntl(archive, F_DUPFD_CLOEXEC, 3)};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r;
+
+        if (context.archive < 0)
+                return error_set_errno(error, -errno, "cannot read the archive of %s", folder);
+        if (dockerfile && !path_is_within(dockerfile, folder)) {
+                r = user_file_read_repeatably(dockerfile, DOCKERFILE_SIZE_MAX, &text, error);
+                if (r >= 0)
+                        r = bring_dockerfile(&context, buffer_text(&text));
+        } else {
+                context.dockerfile = dockerfile ? str_printf(".%s", dockerfile + strlen(folder)) : strdup("Dockerfile");
+                r = context.dockerfile ? 0 : -ENOMEM;
+        }
         if (r < 0)
                 return r;
         *ret = context;

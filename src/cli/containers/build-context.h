@@ -19,6 +19,9 @@ int build_context_open_folder(const char *folder, const char *dockerfile, BuildC
 /* After build_context_open_folder(): the modes 644 and 755 become 664 and 775, or the other way round. All others stay. */
 int build_context_convert_modes(BuildContext *context, bool group_writes, Error *error);
 
+/* For a folder that is on no disk. Borrows its `archive`. */
+int build_context_open_packed(int archive, const char *folder, const char *dockerfile, BuildContext *ret, Error *error);
+
 /* Standard input: an archive, or a Dockerfile alone. */
 int build_context_open_input(const char *dockerfile, BuildContext *ret, Error *error);
 

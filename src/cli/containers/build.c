@@ -21,6 +21,7 @@ typedef struct BuildFlags {
         bool confined;
         StringList allowed, aliases, variables;
         bool with_group_write, without_group_write; /* only a deploy sets these; see app/deploy/build-modes.h */
+        uint64_t packed_context;                    /* likewise: a descriptor with the folder's archive; 0: none */
 } BuildFlags;
 
 static void build_flags_deinit(BuildFlags *flags) {
@@ -231,7 +232,9 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         r = add_secrets(flags, &headers, &error);
         if (r >= 0)
                 r = docker_config_add_proxies(config, group->docker->endpoint_text, &flags->arguments);
-        if (r >= 0 && !is_url(place))
+        if (r >= 0 && flags->packed_context > 0)
+                r = build_context_open_packed((int)flags->packed_context, place, flags->dockerfile, &context, &error);
+        else if (r >= 0 && !is_url(place))
                 r = str_equals(place, "-") ? build_context_open_input(flags->dockerfile, &context, &error)
                                            : build_context_open_folder(place, flags->dockerfile, &context, &error);
         if (r >= 0 && context.tar > 0 && (flags->with_group_write || flags->without_group_write))
@@ -310,6 +313,7 @@ int containers_verb_build(void *userdata, VerbCall *call) {
                 {"confined-image", 0, OPTION_LIST, "IMAGE", NULL, NULL, &flags.allowed, NULL},
                 {"confined-alias", 0, OPTION_LIST, "IMAGE", NULL, NULL, &flags.aliases, NULL},
                 {"confined-variable", 0, OPTION_LIST, "NAME=VALUE", NULL, NULL, &flags.variables, NULL},
+                {"packed-context", 0, OPTION_U64, "FD", NULL, NULL, &flags.packed_context, NULL},
                 {"with-group-write", 0, OPTION_SWITCH, NULL, NULL, NULL, &flags.with_group_write, NULL},
                 {"without-group-write", 0, OPTION_SWITCH, NULL, NULL, NULL, &flags.without_group_write, NULL},
                 REFUSED("allow", "PERMISSION"),

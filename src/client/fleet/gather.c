@@ -139,3 +139,7 @@ int files_gather(FilesGathered *gathered, const char *source, const char *path, 
         gathered->bytes = bytes;
         return r;
 }
+
+int files_gather_folder(FilesGathered *gathered, const char *path, unsigned mode, Error *error) {
+        return add_entry(gathered, path, describe(mode, 0, 0, "directory", json_true()), error);
+}

@@ -19,3 +19,6 @@ int files_gather(FilesGathered *gathered, const char *source, const char *path, 
 /* Adds one file with that content. */
 int files_gather_text(FilesGathered *gathered, Slice content, const char *path, unsigned mode, unsigned uid,
                       unsigned gid, Error *error);
+
+/* Adds an empty folder of root's. */
+int files_gather_folder(FilesGathered *gathered, const char *path, unsigned mode, Error *error);
