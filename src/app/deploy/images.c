@@ -7,12 +7,14 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "app/deploy/build-modes.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/image-origin.h"
 #include "app/deploy/images-confined.h"
+#include "app/draft/shipped.h"
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "base/text.h"
@@ -475,11 +477,38 @@ static int note_aliases(Resolver *resolver, const json_t *wanted, const char *ta
 
 /* ---- building ---- */
 
+/* A shipped context is on no disk, so the builder gets its archive. *ret stays as it is for any other context. */
+static int pack_shipped(const Resolver *resolver, const json_t *wanted, int *ret) {
+        const char *inside;
+        const Edition *edition = editions_locate(resolver->wishes.editions, app_build_context(wanted), &inside);
+        _cleanup_buffer_ Buffer archive = BUFFER_INIT;
+        _cleanup_close_ int fd = -1;
+        int r;
+
+        if (!edition)
+                return 0;
+        if (edition_pack(edition, inside, &archive) < 0)
+                return -ENOMEM;
+        fd = memfd_create("context", MFD_CLOEXEC);
+        if (fd < 0)
+                return -errno;
+        r = file_write_all(fd, buffer_text(&archive));
+        if (r < 0)
+                return r;
+        if (lseek(fd, 0, SEEK_SET) < 0)
+                return -errno;
+        *ret = take_fd(fd);
+        return 0;
+}
+
+/* `archive` is that of the context, or -1. */
 static int list_arguments(const Resolver *resolver, const json_t *wanted, const char *name, const char *dockerfile,
-                          StringList *words) {
+                          int archive, StringList *words) {
         const json_t *arguments = json_object_get(wanted, "arguments");
         int r = string_list_add(words, "build") ?: string_list_take(words, str_printf("--tag=%s", name));
 
+        if (r == 0 && archive >= 0)
+                r = string_list_take(words, str_printf("--packed-context=%d", archive));
         if (r == 0 && resolver->wishes.confined)
                 r = confined_images_add_options(&resolver->wishes, &resolver->aliases,
                                                 json_object_get(wanted, "variables"), words);
@@ -511,6 +540,7 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
                 str_printf("%s/faering-XXXXXX", (text && caller_get() ? caller_stage_root(NULL) : NULL) ?: "/tmp");
         _cleanup_close_ int fd = text && dockerfile ? mkstemp(dockerfile) : -1;
         _cleanup_string_list_ StringList words = {0};
+        _cleanup_close_ int archive = -1;
         json_t *value;
         int r = text && fd < 0 ? -errno : text ? file_write_all(fd, slice_from(text)) : 0, code;
 
@@ -518,7 +548,8 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
                              value) /* .env may have the value of a secret */
                 if (!resolver->wishes.confined)
                         (void)setenv(variable, json_as_text(value), true);
-        r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
+        r = r ?: pack_shipped(resolver, wanted, &archive);
+        r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, archive, &words);
         if (r < 0)
                 ui_complain(resolver->app->ui, "cannot prepare the build: %s", strerror(-r));
         code = r < 0 ? UI_FAILED : resolver->wishes.builder(resolver->app->ui, resolver->engine, &words);
@@ -596,12 +627,13 @@ static bool find_running_modes(Resolver *resolver, const Service *old, const jso
 static int build_image(Resolver *resolver, Service *service, const json_t *wanted, const char *name, JsonAnswer *ret) {
         App *app = resolver->app;
         const Service *old = resolver->wishes.no_cache ? NULL : version_service(app->state.current, service->name);
-        const json_t *arguments = json_object_get(wanted, "arguments");
-        const char *context = json_item(arguments, json_array_size(arguments) - 1);
+        const char *context = app_build_context(wanted), *inside;
 
         if (resolver->wishes.confined)
                 return build_confined(resolver, service, wanted, name, ret);
         build_modes_deinit(&resolver->modes);
+        if (editions_locate(resolver->wishes.editions, context, &inside)) /* its modes are the same everywhere */
+                return build_by_own_rules(resolver, service, wanted, name, ret);
         if (build_modes_choose(app, old, resolver->wishes.project->directory, context, &resolver->modes) < 0)
                 return app_out_of_memory(app);
         if (old && resolver->modes.may_differ && find_running_modes(resolver, old, wanted, name, ret))
@@ -628,6 +660,33 @@ static int build(Resolver *resolver, Service *service, const json_t *wanted, jso
                 return app_out_of_memory(app);
         code = fix(resolver, resolver->engine, resolver->first, wanted, found.json, NULL, ret);
         return code ?: docker_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
+}
+
+int app_build_again(App *app, const ImageWishes *wishes, Service *service, const json_t *wanted, json_t **ret) {
+        _cleanup_(resolver_deinit) Resolver resolver = {.app = app, .wishes = *wishes};
+
+        return build(&resolver, service, wanted, ret);
+}
+
+/* Takes the running image in place of a build. *ret stays NULL if no machine has it, as after the restore of a cluster. */
+static int keep_built(Resolver *resolver, Service *service, json_t **ret) {
+        const Service *old = version_service(resolver->app->state.current, service->name);
+
+        if (!old)
+                return 0;
+        if (connect_first(resolver) != 0)
+                return UI_FAILED;
+        for (size_t i = 0; i < resolver->servers.length; i++) {
+                _cleanup_docker_ DockerClient *engine = app_engine_try(resolver->app, resolver->servers.items[i]);
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+
+                if (!engine || inspect(engine, old->image.use, &answer) != 0 || answer.status != 200)
+                        continue;
+                service->has_buildkit_rules = old->has_buildkit_rules;
+                *ret = service_write_image(old);
+                return *ret ? 0 : app_out_of_memory(resolver->app);
+        }
+        return 0;
 }
 
 /* ---- all services ---- */
@@ -675,6 +734,10 @@ static int guess(Resolver *resolver, const char *service, const json_t *wanted, 
 static int obtain(Resolver *resolver, Service *service, const json_t *wanted, bool upgrades, json_t **ret) {
         if (is_refused(resolver))
                 return json_object_get(wanted, "arguments") ? 0 : fix_confined(resolver, wanted, upgrades, ret);
+        if (json_flag(wanted, "isKept") && keep_built(resolver, service, ret) != 0)
+                return UI_FAILED;
+        if (*ret)
+                return 0;
         if (resolver->is_dry)
                 return guess(resolver, service->name, wanted, upgrades, ret);
         if (json_object_get(wanted, "arguments"))

@@ -40,6 +40,44 @@ static void gathering_deinit(Gathering *gathering) {
         json_decref(gathering->outcome.entries);
 }
 
+/* As files_gather(), for a file or folder of an edition. */
+static int gather_shipped(FilesGathered *gathered, const Edition *edition, const char *inside, const char *path,
+                          Error *error) {
+        if (!edition_find(edition, inside))
+                return error_set(error, -ENOENT, COMPOSE_SHIPPED "%s/%s does not exist", edition->name, inside);
+        edition_foreach (edition, entry) {
+                const char *rest = edition_entry_below(entry, inside);
+                _cleanup_free_ char *below = rest ? str_printf("%s%s%s", path, *rest ? "/" : "", rest) : NULL;
+                const unsigned mode = edition_entry_mode(entry);
+                int r;
+
+                if (!rest)
+                        continue;
+                if (!below)
+                        return error_set(error, -ENOMEM, "out of memory");
+                if (entry->kind == EDITION_FOLDER)
+                        r = files_gather_folder(gathered, below, mode, error);
+                else
+                        r = files_gather_text(gathered, buffer_text(&entry->content), below, mode, 0, 0, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* `item` is one of the "files" of the service's work. */
+static int read_source(Gathering *gathering, const json_t *item, Error *error) {
+        const char *source = json_text(item, "source"), *path = json_text(item, "path"), *inside;
+        const Edition *edition = editions_locate(gathering->project->editions, source, &inside);
+        const json_t *text = json_object_get(item, "text");
+
+        if (text)
+                return files_gather_text(&gathering->read, json_as_slice(text), path, 0, 0, 0, error);
+        if (edition)
+                return gather_shipped(&gathering->read, edition, inside, path, error);
+        return files_gather(&gathering->read, source, path, error);
+}
+
 static int read_sources(Gathering *gathering, Error *error) {
         const char *directory = gathering->project->compose.directory;
         const char *application = json_text(json_object_get(gathering->work, "container"), "application");
@@ -52,11 +90,7 @@ static int read_sources(Gathering *gathering, Error *error) {
                 return error_set_errno(error, -errno, "cannot read %s", directory);
         gathering->owners.checkout = (Owner){status.st_uid, status.st_gid};
         json_array_foreach (json_object_get(gathering->work, "files"), i, item) {
-                const json_t *text = json_object_get(item, "text");
-
-                r = text ? files_gather_text(&gathering->read, json_as_slice(text), json_text(item, "path"), 0, 0, 0,
-                                             error)
-                         : files_gather(&gathering->read, json_text(item, "source"), json_text(item, "path"), error);
+                r = read_source(gathering, item, error);
                 if (r < 0)
                         return r;
         }

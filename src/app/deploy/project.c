@@ -12,16 +12,25 @@
 #include "app/draft/guard.h"
 #include "app/draft/publish.h"
 #include "app/draft/recording.h"
+#include "app/draft/shipped.h"
 #include "base/json.h"
 #include "base/path.h"
 #include "os/caller.h"
 #include "os/confined.h"
 #include "os/user-file.h"
 
-/* A project is read more than once. */
-static int read_file(void *userdata, const char *path, Buffer *content) {
-        (void)userdata;
+/* A project is read more than once. `editions` may be NULL. */
+static int read_from(const Editions *editions, const char *path, Buffer *content) {
+        const char *inside;
+        const Edition *edition = editions_locate(editions, path, &inside);
+
+        if (edition)
+                return shipped_read(edition, inside, content);
         return user_file_read_repeatably(path, COMPOSE_FILE_MAX, content, NULL);
+}
+
+static int read_file(void *editions, const char *path, Buffer *content) {
+        return read_from(editions, path, content);
 }
 
 static const ComposeDisk disk = {.read = read_file};
@@ -80,7 +89,7 @@ static int look(const char *path, AppSource *ret, Error *error) {
 static int read_and_note(void *userdata, const char *path, Buffer *content) {
         const Project *project = userdata;
         const size_t before = buffer_length(content);
-        const int r = read_file(NULL, path, content);
+        const int r = read_from(project->editions, path, content);
         const Slice added = {buffer_text(content).data + before, buffer_length(content) - before};
 
         return project->is_recording && recording_note_file(project->recording, path, r, added) < 0 ? -ENOMEM : r;
@@ -88,16 +97,24 @@ static int read_and_note(void *userdata, const char *path, Buffer *content) {
 
 static int look_and_note(void *userdata, const char *path, AppSource *ret, Error *error) {
         const Project *project = userdata;
-        const int r = look(path, ret, error);
+        const char *inside;
+        const Edition *edition = editions_locate(project->editions, path, &inside);
+        const int r = edition ? 0 : look(path, ret, error);
 
+        if (edition)
+                *ret = shipped_look(edition, inside);
         return r == 0 && project->is_recording ? recording_note_look(project->recording, path, ret) : r;
 }
 
 static bool is_missing(void *userdata, const char *path) {
         const Project *project = userdata;
+        AppSource source;
         UserFile file;
-        const int r = user_file_look(path, &file);
+        int r;
 
+        if (compose_is_shipped(&project->compose, path))
+                return look_and_note(userdata, path, &source, &(Error){0}) == 0 && source.kind == APP_SOURCE_MISSING;
+        r = user_file_look(path, &file);
         if (r == 0 && project->is_recording && !json_object_get(json_object_get(project->recording, "paths"), path))
                 (void)recording_note_look(project->recording, path, &(AppSource){.kind = kinds[file.kind]});
         return r == -ENOENT;
@@ -212,6 +229,17 @@ static int warn_of_own_paths(ComposeProject *project, const Caller *caller) {
         return 0;
 }
 
+/* The script gives a server no variable that the user's own files do not name. */
+static void explain_unsent_variable(Error *error) {
+        const Error failure = *error;
+
+        if (caller_get() && str_starts_with(failure.text, COMPOSE_SHIPPED))
+                (void)error_set(error, 0,
+                                "%s. The script does not send a variable of your shell that only this file names: "
+                                "give it with -e NAME=VALUE",
+                                failure.text);
+}
+
 int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         _cleanup_free_ char *directory = user_file_folder();
         _cleanup_loading_ Loading loading = {0};
@@ -222,10 +250,13 @@ int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
                 return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
         project->has_owners = !process_is_confined && !caller_get();
         request->directory = directory;
+        project->editions = request->editions;
         project->recording = json_object();
         project->is_recording = true;
         r = loading_run(&loading, compose_load, request, &(ComposeDisk){read_and_note, project}, &project->compose,
                         &error);
+        if (r < 0)
+                explain_unsent_variable(&error);
         if (r >= 0 && recording_note_request(project->recording, &loading.request, caller_variable("HOME")) < 0)
                 r = error_set(&error, -ENOMEM, "out of memory");
         if (r >= 0 && caller_get() && warn_of_own_paths(&project->compose, caller_get()) < 0)
@@ -268,6 +299,10 @@ int project_read_variables(const Ui *ui, const char *path, json_t *stored, IfSto
 
 /* Only a deploy may wait for a pipe, or use up standard input. */
 static int read_regular_file(void *userdata, const char *path, Buffer *content) {
+        const char *inside;
+
+        if (editions_locate(userdata, path, &inside))
+                return read_file(userdata, path, content);
         if (str_equals(path, "/dev/stdin") || (user_file_is_stream(path) && !str_equals(path, "/dev/null")))
                 return -ESPIPE;
         return read_file(userdata, path, content);
@@ -278,11 +313,10 @@ json_t *project_peek_services(const ComposeRequest *request, json_t *stored) {
         _cleanup_compose_project_ ComposeProject found = {0};
         _cleanup_loading_ Loading loading = {0};
         ComposeRequest own = *request;
-        ComposeDisk regular = disk;
+        const ComposeDisk regular = {read_regular_file, request->editions};
 
         own.directory = directory;
         own.stored = stored;
-        regular.read = read_regular_file;
         if (!directory || loading_run(&loading, compose_load, &own, &regular, &found, &(Error){0}) < 0)
                 return NULL;
         return json_incref(json_object_get(found.model, "services"));

@@ -1,6 +1,7 @@
 #pragma once
 /* A Compose project on this computer: reading it, and the files that travel with it. Functions return 0 or UI_FAILED. */
 #include "app/deploy/app.h"
+#include "app/deploy/editions.h"
 #include "app/draft/copying.h"
 #include "base/ui.h"
 
@@ -10,6 +11,7 @@ typedef struct Project {
         json_t *recording; /* of what project_read() has used; see app/draft/recording.h */
         bool is_recording;
         ComposeDisk disk;
+        const Editions *editions; /* borrowed from the request; may be NULL */
         bool deletes_files;       /* --delete-files */
         StringList old_placement; /* of AppKnown */
         bool has_owners;          /* those of its files mean something in a container. An archive has none */

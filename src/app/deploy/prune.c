@@ -1,4 +1,5 @@
 /* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
+#include "app/deploy/editions.h"
 #include "app/deploy/engine.h"
 #include "app/deploy/failures.h"
 #include "app/deploy/images.h"
@@ -15,6 +16,10 @@ static int note_needs(App *app, const Version *version, json_t *needed) {
                     json_object_set_new(needed, service->source, json_true()) < 0 ||
                     json_object_set_new(needed, service->image.tag, json_true()) < 0)
                         return app_out_of_memory(app);
+        version_foreach (version, service)
+                service_editions_foreach (service, edition)
+                        if (json_object_set_new(needed, edition->bundle, json_true()) < 0)
+                                return app_out_of_memory(app);
         for (size_t i = 0; version && i < version->uploads.length; i++)
                 if (json_object_set_new(needed, version->uploads.items[i], json_true()) < 0)
                         return app_out_of_memory(app);
@@ -210,7 +215,7 @@ int app_prune(App *app) {
 
         if (app_sweep_one_offs(app) != 0 || collect_store(app, needed) != 0 || collect_stray_bundles(app, needed) != 0)
                 return UI_FAILED;
-        if (sources_prune(app, needed) != 0)
+        if (sources_prune(app, needed) != 0 || editions_prune(app, needed) != 0)
                 return UI_FAILED;
         if (app->state.head.is_removed)
                 (void)app_failures_remove(app->fleet, app->name, &(Error){0}); /* as for the stray bundles */

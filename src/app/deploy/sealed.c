@@ -76,3 +76,18 @@ int sealed_remove_all(FleetClient *fleet, SealedKind kind, const char *applicati
         return name ? fleet_client_remove_secrets(fleet, name, kept, error)
                     : error_set(error, -ENOMEM, "out of memory");
 }
+
+/* As with the bundles of services, one that cannot be listed or removed now goes with a later change. */
+int sealed_prune(App *app, SealedKind kind, const json_t *needed) {
+        _cleanup_string_list_ StringList bundles = {0};
+
+        (void)sealed_list(app->fleet, kind, app->name, &bundles, &(Error){0});
+        for (size_t i = 0; i < bundles.length; i++) {
+                if (json_object_get(needed, bundles.items[i]))
+                        continue;
+                if (app_check_lock(app) != 0)
+                        return UI_FAILED;
+                (void)fleet_client_remove_secret(app->fleet, bundles.items[i], &(Error){0});
+        }
+        return 0;
+}

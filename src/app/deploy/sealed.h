@@ -4,6 +4,7 @@
  * "_KIND.APP"; no application's name begins with an underscore, so that is not the bundle of a service. Functions return a
  * negative errno or a code of client/fleet, with `error`.
  */
+#include "app/deploy/app.h"
 #include "client/fleet/client.h"
 
 typedef struct SealedKind {
@@ -23,3 +24,6 @@ int sealed_write(FleetClient *fleet, SealedKind kind, const char *application, j
 
 /* Removes all records of that kind but `kept`, which is NAME@VERSION or "". */
 int sealed_remove_all(FleetClient *fleet, SealedKind kind, const char *application, const char *kept, Error *error);
+
+/* Removes those that are no keys of `needed`, for as long as the command has the lock. 0 or UI_FAILED. */
+int sealed_prune(App *app, SealedKind kind, const json_t *needed);

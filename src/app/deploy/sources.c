@@ -3,7 +3,6 @@
 
 #include "app/deploy/sealed.h"
 #include "base/json.h"
-#include "client/fleet/secrets.h"
 
 static const SealedKind kind = {"sources", 1};
 
@@ -46,7 +45,11 @@ int sources_renew(App *app, Version *stored, const Version *drafted, const Commi
                 stored->commit = *commit;
         version_foreach (stored, service) {
                 const char *source = version_service(drafted, service->name)->source;
+                const int r = service_take_editions(service, version_service(drafted, service->name));
 
+                if (r < 0)
+                        return app_out_of_memory(app);
+                has_changed |= r > 0;
                 if (str_equals(service->source, source))
                         continue;
                 if (keep_text(&service->room, source, &service->source) < 0)
@@ -64,21 +67,27 @@ int sources_read(App *app, const char *source, json_t **ret) {
         return 0;
 }
 
+json_t *sources_peek(App *app, const Service *service) {
+        json_t *recording = NULL;
+
+        if (service && strchr(service->source, '@'))
+                (void)sealed_read(app->fleet, kind, service->source, &recording, &(Error){0});
+        return recording;
+}
+
+int sources_replace(App *app, Service *service, json_t *recording) {
+        _cleanup_free_ char *bundle = NULL;
+        Error error = ERROR_NONE;
+
+        if (sealed_write(app->fleet, kind, app->name, recording, &bundle, &error) < 0)
+                return ui_fail(app->ui, "the cluster cannot keep the Compose files: %s", error.text);
+        return keep_text(&service->room, bundle, &service->source) < 0 ? app_out_of_memory(app) : 0;
+}
+
 bool sources_are_of_key(const json_t *recording) {
         return json_flag(recording, "key");
 }
 
-/* As with the bundles of services, one that cannot be listed or removed now goes with a later change. */
 int sources_prune(App *app, const json_t *needed) {
-        _cleanup_string_list_ StringList bundles = {0};
-
-        (void)sealed_list(app->fleet, kind, app->name, &bundles, &(Error){0});
-        for (size_t i = 0; i < bundles.length; i++) {
-                if (json_object_get(needed, bundles.items[i]))
-                        continue;
-                if (app_check_lock(app) != 0)
-                        return UI_FAILED;
-                (void)fleet_client_remove_secret(app->fleet, bundles.items[i], &(Error){0});
-        }
-        return 0;
+        return sealed_prune(app, kind, needed);
 }
