@@ -143,7 +143,8 @@ static void check_keys(const ProjectCheck *check, json_t *node, const char *path
 static void check_inside(const ProjectCheck *check, const json_t *node, const char *key) {
         Error text = ERROR_NONE;
 
-        if (!json_object_get(node, key) || volume_contains(check->archive, json_text(node, key)))
+        if (!json_object_get(node, key) || volume_contains(check->archive, json_text(node, key)) ||
+            compose_is_shipped(check->project, json_text(node, key)))
                 return;
         (void)error_set(&text, 0, "this %s lies outside of the archive, and a deploy key reads nothing else", key);
         refuse(check, node, key, text.text, "Put it into the archive");

@@ -27,6 +27,7 @@
 #include "cli/deploy/only.h"
 #include "cli/deploy/proxies.h"
 #include "cli/deploy/push.h"
+#include "cli/deploy/shipped.h"
 #include "cli/deploy/variables.h"
 #include "cli/fleet/dry-run.h"
 #include "os/user-file.h"
@@ -49,6 +50,7 @@ typedef struct Deploy {
         ImageWishes images;
         DeployOnly only;
         StringList concerned; /* with --only: its services, and those that they depend on */
+        Editions editions;
         Project project;
         json_t *domains; /* of "x-faering: dns:" */
         Checkout checkout;
@@ -72,6 +74,7 @@ static void deploy_deinit(Deploy *deploy) {
         app_deinit(&deploy->app);
         checkout_deinit(&deploy->checkout);
         project_deinit(&deploy->project);
+        editions_deinit(&deploy->editions);
         json_decref(deploy->bundles);
         json_decref(deploy->domains);
         string_list_deinit(&deploy->request.files);
@@ -308,6 +311,7 @@ static void complete_image_wishes(Deploy *deploy) {
         deploy->images.only = deploy->only.named.length > 0 ? &deploy->only.named : NULL;
         deploy->images.confined = deploy->app.key ? &deploy->confinement.images : NULL;
         deploy->images.project = &deploy->project.compose;
+        deploy->images.editions = &deploy->editions;
         deploy->images.builder = deploy->dry ? NULL : build;
         deploy->images.refusals = &deploy->confinement.refusals;
 }
@@ -318,9 +322,14 @@ static int resolve_images(Deploy *deploy) {
         bool builds = false;
         const char *name;
 
-        json_object_foreach (draft->work, name, work)
-                builds |= deploy_only_takes(&deploy->only, name) &&
-                          json_object_get(json_object_get(work, "image"), "arguments");
+        if (deploy_keep_shipped_builds(&deploy->app, &deploy->project, &deploy->images) != 0)
+                return CLI_FAILED;
+        json_object_foreach (draft->work, name, work) {
+                const json_t *wanted = json_object_get(work, "image");
+
+                builds |= deploy_only_takes(&deploy->only, name) && json_object_get(wanted, "arguments") &&
+                          !json_flag(wanted, "isKept");
+        }
         if (deploy->images.no_cache && !builds)
                 ui_complain(deploy->app.ui, "warning: this deploy builds no image, so --no-cache has no effect");
         deploy->plan.lacks_builds = builds && deploy->dry;
@@ -410,19 +419,21 @@ static int read_project(FleetGroup *group, Deploy *deploy) {
         return read_domains(group, deploy);
 }
 
-/* A command that was ahead in the queue may have stored other variables, and this one must not bring the old ones back. */
+/* A command that was ahead in the queue may have stored other variables or editions, and this one must not bring the old ones back. */
 static int take_turn(Deploy *deploy) {
         const Project unread = {.deletes_files = deploy->project.deletes_files};
         _cleanup_(project_deinit) Project earlier = {0};
         App *app = &deploy->app;
-        bool have_changed = false;
+        bool has_other_variables = false, has_other_editions = false;
 
         if (deploy->dry)
                 return 0;
-        if (app_lock(app) != 0 || deploy_variables_look_again(&deploy->variables, app, &have_changed) != 0)
+        if (app_lock(app) != 0 || deploy_variables_look_again(&deploy->variables, app, &has_other_variables) != 0 ||
+            editions_look_again(&deploy->editions, app, &has_other_editions) != 0)
                 return CLI_FAILED;
-        if (!have_changed)
+        if (!has_other_variables && !has_other_editions)
                 return 0;
+        deploy_variables_forget(&deploy->variables);
         earlier = deploy->project;
         deploy->project = unread;
         json_decref(take_ptr(deploy->domains));
@@ -504,7 +515,8 @@ static int carry_out(Deploy *deploy) {
         if ((!deploy->no_copy && app_copy_before(app, drafted, APP_COPY_SCHEDULED, &deploy->copied) != 0) ||
             takeover_copy(&deploy->takeover) != 0 || seal_all(deploy) != 0)
                 return CLI_FAILED;
-        if (sources_seal(app, &deploy->project, &deploy->only.named) != 0)
+        if (sources_seal(app, &deploy->project, &deploy->only.named) != 0 ||
+            editions_pin_all(&deploy->editions, app, &deploy->project.compose, &deploy->project.draft) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
         request->version = app_choose_version(app, drafted, deploy->checkout.origin.folder, &deploy->checkout.commit);
@@ -559,6 +571,9 @@ static int run(Deploy *deploy) {
             push_warn_of_refusals(push_of(deploy), &deploy->checkout, deploy->variables.stored.values) != 0)
                 return CLI_FAILED;
         deploy_only_describe(&deploy->only);
+        deploy_describe_editions(app, &deploy->project);
+        if (deploy->plan.has_changes)
+                deploy_suggest_shipped(app, &deploy->project);
         app_describe_waiting_keys(app, &deploy->project.draft);
         app_describe_paths(app, &deploy->project.compose, &deploy->project.draft, &deploy->plan.changed);
         app_warn_of_unfit_machines(app, &deploy->project.draft);
@@ -702,7 +717,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
                  &deploy.scale, NULL},
 
                 OPTIONS_HEADING("Options for images"),
-                {"pull", 0, OPTION_SWITCH, NULL, NULL, "pull the newest image of each tag", &deploy.images.pull, NULL},
+                {"pull", 0, OPTION_SWITCH, NULL, NULL, "take the newest image of each tag, and newer editions",
+                 &deploy.images.pull, NULL},
                 {"no-cache", 0, OPTION_SWITCH, NULL, NULL, "build the images without the cache",
                  &deploy.images.no_cache, NULL},
 
@@ -773,6 +789,10 @@ static int run_deploy(void *userdata, VerbCall *call) {
         deploy.request.name = deploy.name;
         deploy.request.supply = deploy_proxies_supply;
         deploy.request.userdata = &deploy.proxies;
+        deploy.request.open_shipped = editions_open;
+        deploy.request.editions = &deploy.editions;
+        deploy.editions.upgrades = deploy.images.pull;
+        deploy.editions.only = &deploy.only.named;
         deploy.proxies.group = deploy.print ? NULL : group;
         code = read_names(group, &deploy);
         if (code != 0)

@@ -5,6 +5,7 @@ cli_sources += files(
   'proxies.c',
   'push-plan.c',
   'push.c',
+  'shipped.c',
   'variables-plan.c',
   'variables.c',
 )

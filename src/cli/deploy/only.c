@@ -49,7 +49,7 @@ static int sort_others(DeployOnly *only, const App *app, const Project *project)
                         list = &only->lacking;
                 else if (!service_equals(old, service))
                         list = &only->differing;
-                else if (json_object_get(image, "arguments"))
+                else if (json_object_get(image, "arguments") && !json_flag(image, "isKept"))
                         list = &only->unbuilt;
                 if (list && !deploy_only_takes(only, service->name) && string_list_add(list, service->name) < 0)
                         return app_out_of_memory(app);

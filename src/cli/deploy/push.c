@@ -128,13 +128,13 @@ int push_check_version(Push push, const json_t *bundles) {
 /* ---- a push that is refused before its draft is final ---- */
 
 /* The first look has listed the secrets and configs that the archive lacks. They must not hide the service's other losses. */
-static void drop_missing_files(json_t *work) {
+static void drop_missing_files(const ComposeProject *project, json_t *work) {
         json_t *files = json_object_get(work, "files");
 
         for (size_t i = json_array_size(files); i-- > 0;) {
                 const char *source = json_text(json_array_get(files, i), "source");
 
-                if (*source && user_file_look(source, NULL) < 0)
+                if (*source && !compose_is_shipped(project, source) && user_file_look(source, NULL) < 0)
                         (void)json_array_remove(files, i);
         }
 }
@@ -149,7 +149,7 @@ static int foresee_losses(Push push, const StringList *staying) {
 
                 if (!push.confinement->may_gather || string_list_contains(staying, service->name))
                         continue;
-                drop_missing_files(json_object_get(push.project->draft.work, service->name));
+                drop_missing_files(&push.project->compose, json_object_get(push.project->draft.work, service->name));
                 if (project_gather(app->ui, push.project, service, application_service(&app->state, service->name),
                                    &files) != 0 ||
                     check_service(app, &check, (AppSide){service, files}) != 0)

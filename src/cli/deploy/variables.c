@@ -81,6 +81,8 @@ int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *v
         name = asks_cluster ? project_peek_name(request) : NULL;
         if (name)
                 r = deploy_load_stored(&group->client, group->key, name, &variables->stored, &problem);
+        if (name && r >= 0 && editions_set_application(request->editions, &group->client, name) < 0)
+                return fleet_fail(group, "out of memory");
         if (name && group->key && r >= 0)
                 advice = str_printf(
                         "Variables that are not in git belong in the cluster, where they stand in for .env. An "
@@ -118,11 +120,12 @@ int deploy_variables_look_again(DeployVariables *variables, const App *app, bool
         if (deploy_load_stored(app->fleet, app->key, app->name, &now, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         *ret_have_changed = now.serial != variables->stored.serial || (before && !json_equal(now.values, before));
-        if (!*ret_have_changed)
-                return 0;
+        return 0;
+}
+
+void deploy_variables_forget(DeployVariables *variables) {
         app_variables_deinit(&variables->stored);
         string_list_deinit(&variables->for_dns);
-        return 0;
 }
 
 int deploy_variables_hold(DeployVariables *variables, const App *app, Project *project) {

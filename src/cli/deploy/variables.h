@@ -18,12 +18,15 @@ typedef struct DeployVariables {
 
 void deploy_variables_deinit(DeployVariables *variables);
 
-/* project_read() with those. Without `asks_cluster`, the stored ones are left out. */
+/* project_read() with those. Without `asks_cluster`, the stored ones and the pinned editions are left out. */
 int deploy_read_project(FleetGroup *group, bool asks_cluster, DeployVariables *variables, ComposeRequest *request,
                         Project *project);
 
-/* Asks whether the stored ones are others by now. Then it forgets them, and the project must be read again. */
+/* Asks whether the stored ones are others by now. Then the project must be read again. */
 int deploy_variables_look_again(DeployVariables *variables, const App *app, bool *ret_have_changed);
+
+/* Before the project is read again. */
+void deploy_variables_forget(DeployVariables *variables);
 
 /*
  * Release 0.4.0 kept the stored variables out of env_file, and an upgrade must restart nothing. So the first function has

@@ -45,7 +45,7 @@ static const GateOption of_deploy[] = {
         {"env-file", 0, "FILE", "read variables from this file of the archive instead of .env"},
         {"profile", 0, "NAME", "also deploy the services of this profile"},
         {"only", 0, "SERVICE", "deploy this service, and leave the others as they are"},
-        {"pull", 0, NULL, "pull the newest image of each tag"},
+        {"pull", 0, NULL, "take the newest image of each tag, and newer editions"},
         {"no-cache", 0, NULL, "build the images without the cache"},
         {"recreate", 0, NULL, "make new containers even if nothing has changed"},
         {"delete-files", 0, NULL, "remove from writable folders the files that the archive has lost"},

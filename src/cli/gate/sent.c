@@ -22,27 +22,52 @@
 
 enum { VARIABLES_MAX = 8 << 20 };
 
-int gate_sent_load_stored(const DeployKey *key, const GateCommand *command, json_t **ret, Error *error) {
+void gate_stored_deinit(GateStored *stored) {
+        json_decref(stored->variables);
+        editions_deinit(&stored->editions);
+}
+
+/* It must choose the editions that the command will choose. */
+static int load_editions(FleetClient *fleet, const GateCommand *command, Editions *editions, Error *error) {
+        static const char option[] = "--only=";
+        _cleanup_string_list_ StringList only = {0};
+        int r;
+
+        for (size_t i = 0; i < command->words.length; i++)
+                if (str_starts_with(command->words.items[i], option) &&
+                    string_list_add(&only, command->words.items[i] + strlen(option)) < 0)
+                        return error_set(error, -ENOMEM, "out of memory");
+        if (editions_set_application(editions, fleet, command->application) < 0)
+                return error_set(error, -ENOMEM, "out of memory");
+        editions->upgrades = string_list_contains(&command->words, "--pull");
+        editions->only = &only;
+        r = editions_open_pinned(editions, error);
+        editions->only = NULL;
+        return r;
+}
+
+int gate_sent_load_stored(const DeployKey *key, const GateCommand *command, GateStored *stored, Error *error) {
         _cleanup_fleet_client_ FleetClient fleet = {0};
-        _cleanup_app_variables_ AppVariables stored = {0};
+        _cleanup_app_variables_ AppVariables variables = {0};
         int r;
 
         if (fleet_client_init(&fleet) < 0)
                 return error_set(error, -ENOMEM, "out of memory");
         r = fleet_client_connect(&fleet, error)
-                    ?: deploy_load_stored(&fleet, key, command->application, &stored, error);
+                    ?: deploy_load_stored(&fleet, key, command->application, &variables, error);
         if (r < 0)
                 return r;
-        *ret = json_incref(stored.values);
-        return 0;
+        stored->variables = json_incref(variables.values);
+        return load_editions(&fleet, command, &stored->editions, error);
 }
 
 /* ---- collecting ---- */
 
 /* What is missing is for the command to judge. */
-static int fetch(const char *path, Error *error) {
+static int fetch(const ComposeProject *project, const char *path, Error *error) {
         _cleanup_free_ char *place = NULL;
-        const int r = path[0] == '/' ? user_file_fetch(path, NULL, &place, error) : 0;
+        const int r =
+                path[0] == '/' && !compose_is_shipped(project, path) ? user_file_fetch(path, NULL, &place, error) : 0;
 
         return r == -ENOENT ? 0 : r;
 }
@@ -52,7 +77,8 @@ static int fetch_declared(const ComposeProject *project, const char *kind, const
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < json_array_size(uses); i++)
-                r = fetch(json_text(json_object_get(declared, json_text(json_array_get(uses, i), "source")), "file"),
+                r = fetch(project,
+                          json_text(json_object_get(declared, json_text(json_array_get(uses, i), "source")), "file"),
                           error);
         return r;
 }
@@ -64,7 +90,7 @@ static int fetch_mounts(const ComposeProject *project, const json_t *service, Er
         json_array_foreach (json_object_get(service, "volumes"), i, mount) {
                 const bool is_own =
                         str_equals(json_text(mount, "type"), "bind") && compose_bind_is_relative(project, mount);
-                const int r = is_own ? fetch(json_text(mount, "source"), error) : 0;
+                const int r = is_own ? fetch(project, json_text(mount, "source"), error) : 0;
 
                 if (r < 0)
                         return r;
@@ -83,11 +109,13 @@ static int fetch_build(const ComposeProject *project, const json_t *service, Err
 
         if (context[0] != '/')
                 return 0;
-        r = file ? build_context_fetch(context, dockerfile, error) : -ENOMEM;
+        if (!file)
+                return -ENOMEM;
+        r = compose_is_shipped(project, context) ? 0 : build_context_fetch(context, dockerfile, error);
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         /* The file may lie outside the context. */
-        return (dockerfile == file ? fetch(file, error) : 0)
+        return (dockerfile == file ? fetch(project, file, error) : 0)
                        ?: fetch_declared(project, "secrets", json_object_get(build, "secrets"), error);
 }
 
@@ -182,7 +210,7 @@ static void keep_problem(const Ui *ui, UiKind kind, const char *text) {
 }
 
 /* A mistake in the draft is left to the command, which may adapt the project first. */
-static int collect(const DeployKey *key, const GateCommand *command, json_t *stored, Error *error) {
+static int collect(const DeployKey *key, const GateCommand *command, GateStored *stored, Error *error) {
         QuietUi quiet = {cli_ui(PROGRAM), error};
         _cleanup_(project_deinit) Project project = {0};
         _cleanup_(wishes_deinit) Wishes wishes = {0};
@@ -194,7 +222,9 @@ static int collect(const DeployKey *key, const GateCommand *command, json_t *sto
                 return -ENOMEM;
         quiet.ui.write = keep_problem;
         wishes.request.name = command->is_named ? command->application : NULL;
-        wishes.request.stored = stored;
+        wishes.request.stored = stored->variables;
+        wishes.request.open_shipped = editions_open;
+        wishes.request.editions = &stored->editions;
         wishes.request.supply = deploy_proxies_supply;
         wishes.request.userdata = &proxies;
         (void)project_read(&quiet.ui, &wishes.request, &project);
@@ -210,13 +240,13 @@ static int collect(const DeployKey *key, const GateCommand *command, json_t *sto
         if (r < 0)
                 return r;
         commit = git_ask(project.compose.directory, GIT_COMMIT, NULL, NULL);
-        r = warn_of_variables(key, &project.compose, commit, stored);
+        r = warn_of_variables(key, &project.compose, commit, stored->variables);
         if (r < 0)
                 return r;
         return note_surroundings(project.compose.directory, commit, error);
 }
 
-int gate_sent_collect(const DeployKey *key, const GateCommand *command, json_t *stored) {
+int gate_sent_collect(const DeployKey *key, const GateCommand *command, GateStored *stored) {
         Error error = {.text = "out of memory"};
 
         if (collect(key, command, stored, &error) == 0)

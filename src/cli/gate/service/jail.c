@@ -16,6 +16,7 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
+#include "app/deploy/installed.h"
 #include "base/deploy-keys.h"
 #include "cli/gate/command.h"
 #include "os/confined.h"
@@ -157,6 +158,7 @@ int jail_enter(const Jail *jail, JailRights rights, Error *error) {
 
         if (r < 0)
                 return r;
+        installed_editions_load();
         (void)clearenv();
         tzset();
         if (chroot(ROOT) < 0 || chdir(GATE_PROJECT) < 0)

@@ -74,7 +74,7 @@ static int unpack_sent(const char *folder, Error *error) {
 }
 
 /* Returns the exit code, or a negative errno with `error`. */
-static int collect(Session *session, const Receiving *receiving, json_t *stored, Error *error) {
+static int collect(Session *session, const Receiving *receiving, GateStored *stored, Error *error) {
         static const CallerStage mirror = {.root = GATE_PROJECT, .is_mirror = true, .unpack = unpack_sent};
         static ArchiveClaims claims;
         const int r = caller_open(receiving->input, session->files[GATE_FILE_OUTPUT], error);
@@ -99,7 +99,7 @@ static int unpack(Session *session, Error *error) {
                                      .silence_seconds = ARCHIVE_SILENCE_SECONDS};
         const int slots = session->files[GATE_FILE_SLOT];
         _cleanup_buffer_ Buffer listing = BUFFER_INIT;
-        json_auto_t *stored = NULL;
+        _cleanup_(gate_stored_deinit) GateStored stored = {0};
         Commit commit;
         int r;
 
@@ -121,7 +121,7 @@ static int unpack(Session *session, Error *error) {
         if (r < 0)
                 return r;
         if (session->command.is_from_script)
-                return collect(session, &receiving, stored, error);
+                return collect(session, &receiving, &stored, error);
         r = receive_project(&receiving, &commit, error);
         if (r < 0)
                 return r;
