@@ -29,6 +29,7 @@ cli_sources += files(
   'recovery.c',
   'remarks.c',
   'remove.c',
+  'renewal.c',
   'revision.c',
   'rollback-variables.c',
   'run.c',

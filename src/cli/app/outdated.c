@@ -1,8 +1,10 @@
-/* "faering app update --check": a row for each service, which says what its tag means now. */
+/* "faering app update --check": a row for each service, which says what its tag means now, and whether its edition is the newest. */
 #include "cli/app/outdated.h"
 
 #include "app/deploy/engine.h"
 #include "base/json.h"
+#include "base/text.h"
+#include "cli/app/renewal.h"
 #include "cli/app/verbs.h"
 
 static const char *const age_names[] = {
@@ -31,7 +33,7 @@ static void look_up(const App *app, TagLookups *lookups, const char *name) {
                 (void)pairs_set(&lookups->failures, name, error.text);
 }
 
-ImageAge app_judge_image(const App *app, TagLookups *lookups, const ServiceImage *image, const char **ret_why) {
+static ImageAge judge_image(const App *app, TagLookups *lookups, const ServiceImage *image, const char **ret_why) {
         const char *digest = strchr(image->use, '@');
 
         if (image->is_built) {
@@ -51,6 +53,59 @@ ImageAge app_judge_image(const App *app, TagLookups *lookups, const ServiceImage
         if (!pairs_has(&lookups->digests, image->name))
                 return IMAGE_UNKNOWN;
         return str_equals(digest + 1, pairs_get(&lookups->digests, image->name)) ? IMAGE_CURRENT : IMAGE_NEWER;
+}
+
+/* A machine with an earlier release has an older edition, or none. The service is then current. */
+ServiceAge app_judge_service(const App *app, TagLookups *lookups, const Service *service) {
+        ServiceAge age = {0};
+        const char *why;
+
+        age.image = judge_image(app, lookups, &service->image, &why);
+        service_editions_foreach (service, pinned)
+                if (pinned->is_built_from && age.image == IMAGE_BUILT) {
+                        age.image = IMAGE_CURRENT;
+                        why = "";
+                }
+        age.whole = age.image;
+        TEXT_COPY(age.why.text, why);
+        for (size_t i = 0; age.whole != IMAGE_UNKNOWN && !age.newer && i < service->n_editions; i++) {
+                const ServiceEdition *pinned = &service->editions[i];
+                Error error = ERROR_NONE;
+
+                if (app_find_newer_edition(pinned, &age.newer, &error) < 0) {
+                        age.whole = IMAGE_UNKNOWN;
+                        age.why = error;
+                } else if (age.newer) {
+                        age.whole = IMAGE_NEWER;
+                        (void)error_set(&age.why, 0, COMPOSE_SHIPPED "%s has edition %u, and it runs edition %u",
+                                        pinned->project, age.newer->number, pinned->number);
+                }
+        }
+        return age;
+}
+
+/* ---- the verb ---- */
+
+/* NULL without memory. */
+static json_t *describe_service(const char *application, const Service *service, const ServiceAge *age) {
+        json_auto_t *row =
+                json_pack("{s:s, s:s, s:s, s:s, s:s}", "application", application, "service", service->name, "image",
+                          service->image.name, "state", age_names[age->whole], "why", age->why.text);
+
+        service_editions_foreach (service, pinned) {
+                const Edition *newer = NULL;
+                json_t *one;
+
+                (void)app_find_newer_edition(pinned, &newer, &(Error){0}); /* the state tells of a failure */
+                one = json_pack("{s:{s:{s:I, s:o*}}}", "shipped", pinned->project, "edition",
+                                (json_int_t)pinned->number, "newer", newer ? json_integer(newer->number) : NULL);
+                if (json_object_update_recursive(row, one) < 0 ||
+                    (pinned->is_built_from && service->image.is_built &&
+                     json_object_set_new(row, "image", json_sprintf(COMPOSE_SHIPPED "%s", pinned->project)) < 0))
+                        json_decref(take_ptr(row));
+                json_decref(one);
+        }
+        return take_ptr(row);
 }
 
 typedef struct Check {
@@ -76,16 +131,13 @@ static int add_application(Check *check, const char *name, const StringList *ser
                 if (app_check_service(&app, version, services->items[i]) != 0)
                         return CLI_FAILED;
         version_foreach (version, service) {
-                const char *why;
-                ImageAge age;
+                ServiceAge age;
 
                 if (services->length > 0 && !string_list_contains(services, service->name))
                         continue;
-                age = app_judge_image(&app, &check->lookups, &service->image, &why);
-                check->is_incomplete |= age == IMAGE_UNKNOWN;
-                if (json_array_append_new(check->rows, json_pack("{s:s, s:s, s:s, s:s, s:s}", "application", name,
-                                                                 "service", service->name, "image", service->image.name,
-                                                                 "state", age_names[age], "why", why)) < 0)
+                age = app_judge_service(&app, &check->lookups, service);
+                check->is_incomplete |= age.whole == IMAGE_UNKNOWN;
+                if (json_array_append_new(check->rows, describe_service(name, service, &age)) < 0)
                         return app_out_of_memory(&app);
         }
         return 0;

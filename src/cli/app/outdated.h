@@ -1,5 +1,6 @@
 #pragma once
 /* Asks the registries whether the tags of a version still mean its images. Nothing is pulled. */
+#include "app/model/edition.h"
 #include "cli/app/change.h"
 
 typedef enum ImageAge { IMAGE_CURRENT, IMAGE_NEWER, IMAGE_UNKNOWN, IMAGE_BUILT, IMAGE_LOADED, IMAGE_DIGEST } ImageAge;
@@ -12,8 +13,14 @@ typedef struct TagLookups {
 
 void tag_lookups_deinit(TagLookups *lookups);
 
-/* *ret_why says why the image cannot be updated, or is "". It lasts until the next call. */
-ImageAge app_judge_image(const App *app, TagLookups *lookups, const ServiceImage *image, const char **ret_why);
+typedef struct ServiceAge {
+        ImageAge image;       /* one that is built from shipped files is current */
+        ImageAge whole;       /* the same, but it is also newer with a newer edition */
+        const Edition *newer; /* the first such edition, or NULL; borrowed */
+        Error why;            /* what is newer, or why it cannot be updated; may be "" */
+} ServiceAge;
+
+ServiceAge app_judge_service(const App *app, TagLookups *lookups, const Service *service);
 
 /* "app update --check". `words` has an application and some of its services, or nothing for all. The exit code. */
 int app_list_outdated(FleetGroup *group, const StringList *words, bool as_json);

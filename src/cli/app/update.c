@@ -1,9 +1,14 @@
-/* "faering app update": pulls the tags of the current version again, and switches to a copy of it with the new images. */
+/*
+ * "faering app update": pulls the tags of the current version again, and switches to a copy of it with the new images. It
+ * also takes newer editions of shipped projects, which renewal.c works in.
+ */
 #include "app/deploy/images.h"
+#include "app/deploy/sources.h"
 #include "app/draft/revise.h"
 #include "base/json.h"
 #include "cli/app/naming.h"
 #include "cli/app/outdated.h"
+#include "cli/app/renewal.h"
 #include "cli/app/revision.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
@@ -12,8 +17,11 @@ typedef struct Update {
         App app;
         StringList named; /* borrowed */
         bool no_copy;
-        StringList newer; /* the services whose tag has moved */
-        StringList taken; /* those of them that are updated */
+        StringList newer;    /* the services for which there is anything newer */
+        StringList moved;    /* those of them whose tag has moved */
+        StringList outdated; /* those with a newer edition */
+        StringList taken;    /* those that are updated */
+        json_t *recordings;  /* service → its recording with the newer editions */
         Revision revision;
         json_t *images; /* the "use" of an old image → the new one */
         StringList concerned;
@@ -25,7 +33,10 @@ typedef struct Update {
 static void update_deinit(Update *update) {
         app_deinit(&update->app);
         string_list_deinit(&update->newer);
+        string_list_deinit(&update->moved);
+        string_list_deinit(&update->outdated);
         string_list_deinit(&update->taken);
+        json_decref(update->recordings);
         revision_deinit(&update->revision);
         json_decref(update->images);
         string_list_deinit(&update->concerned);
@@ -41,24 +52,25 @@ static int find_newer(Update *update) {
 
         version_foreach (app->state.current, service) {
                 const bool is_named = string_list_contains(&update->named, service->name);
-                const char *why;
-                ImageAge age;
+                ServiceAge age;
 
                 if (update->named.length > 0 && !is_named)
                         continue;
-                age = app_judge_image(app, &lookups, &service->image, &why);
-                if (age == IMAGE_UNKNOWN)
+                age = app_judge_service(app, &lookups, service);
+                if (age.whole == IMAGE_UNKNOWN)
                         return ui_fail(app->ui,
                                        "it is not known whether %s has a newer image: %s. Nothing was changed: try "
                                        "again, or name only other services",
-                                       service->name, why);
-                if (age > IMAGE_UNKNOWN && is_named)
+                                       service->name, age.why.text);
+                if (age.whole > IMAGE_UNKNOWN && is_named)
                         return ui_fail(app->ui,
                                        "%s cannot be updated: %s. Nothing was changed: deploy with --only %s --pull",
-                                       service->name, why, service->name);
-                if (age > IMAGE_UNKNOWN)
-                        printf("%s is left out: %s.\n", service->name, why);
-                if (age == IMAGE_NEWER && string_list_add(&update->newer, service->name) < 0)
+                                       service->name, age.why.text, service->name);
+                if (age.whole > IMAGE_UNKNOWN)
+                        printf("%s is left out: %s.\n", service->name, age.why.text);
+                if ((age.whole == IMAGE_NEWER && string_list_add(&update->newer, service->name) < 0) ||
+                    (age.image == IMAGE_NEWER && string_list_add(&update->moved, service->name) < 0) ||
+                    (age.newer && string_list_add(&update->outdated, service->name) < 0))
                         return app_out_of_memory(app);
         }
         return 0;
@@ -71,12 +83,20 @@ static const char *why_held(const App *app, const Service *service) {
         return app_is_stopped(app, service) ? "is stopped" : NULL;
 }
 
+static bool share_project(const Service *service, const Service *other) {
+        service_editions_foreach (service, pinned)
+                if (service_edition(other, pinned->project))
+                        return true;
+        return false;
+}
+
 /* A migration or a worker must not get ahead of the service whose image it shares. */
 static const Service *find_holder(const App *app, const Service *service) {
         if (why_held(app, service))
                 return service;
         version_foreach (app->state.current, other)
-                if (str_equals(other->image.use, service->image.use) && why_held(app, other))
+                if ((str_equals(other->image.use, service->image.use) || share_project(service, other)) &&
+                    why_held(app, other))
                         return other;
         return NULL;
 }
@@ -87,29 +107,48 @@ static int choose_services(Update *update) {
         for (size_t i = 0; i < update->newer.length; i++) {
                 const Service *service = version_service(app->state.current, update->newer.items[i]);
                 const Service *holder = update->named.length > 0 ? NULL : find_holder(app, service);
+                const char *what = string_list_contains(&update->outdated, service->name) ? "edition" : "image";
 
                 if (holder && holder == service)
-                        printf("%s has a newer image, but it %s. It is updated only if you name it.\n", service->name,
-                               why_held(app, service));
+                        printf("%s has a newer %s, but it %s. It is updated only if you name it.\n", service->name,
+                               what, why_held(app, service));
                 else if (holder)
-                        printf("%s has a newer image, but shares it with %s. It is updated only if you name it.\n",
-                               service->name, holder->name);
+                        printf("%s has a newer %s, but shares it with %s. It is updated only if you name it.\n",
+                               service->name, what, holder->name);
                 else if (string_list_add(&update->taken, service->name) < 0)
                         return app_out_of_memory(app);
         }
         return 0;
 }
 
+/* A deploy reads one edition of each project, so it would change the service that was left behind. */
+static int check_editions_are_shared(const Update *update, const Service *service) {
+        const App *app = &update->app;
+
+        service_editions_foreach (service, pinned) {
+                const Edition *newer = NULL;
+                const Service *other;
+
+                (void)app_find_newer_edition(pinned, &newer, &(Error){0}); /* find_newer() has reported a failure */
+                if (!newer)
+                        continue;
+                other = version_find_left_behind(app->state.current, newer->name, newer->number, &update->taken);
+                if (other)
+                        return ui_fail(app->ui,
+                                       "%s and %s both come from " COMPOSE_SHIPPED "%s, and get its new edition "
+                                       "together. Nothing was changed: name both",
+                                       service->name, other->name, newer->name);
+        }
+        return 0;
+}
+
 /* ---- the version ---- */
 
-static int revise_service(Update *update, Service *service) {
-        _cleanup_(open_bundle_deinit) OpenBundle bundle = {0};
+static int pull_image(Update *update, Service *service, OpenBundle *bundle) {
         json_auto_t *image = NULL;
         Error error = {.text = "out of memory"};
         App *app = &update->app;
 
-        if (revision_open_bundle(app, service, &bundle) != 0)
-                return CLI_FAILED;
         image = json_incref(json_object_get(update->images, service->image.use));
         if (!str_equals(json_text(image, "name"), service->image.name) ||
             !str_equals(json_text(image, "platform"), service->image.platform)) {
@@ -124,9 +163,27 @@ static int revise_service(Update *update, Service *service) {
                                service->name);
         if (json_object_set(update->images, service->image.use, image) < 0)
                 return app_out_of_memory(app);
-        if (app_revise_image(service, bundle.container, image, &error) < 0)
+        if (app_revise_image(service, bundle->container, image, &error) < 0)
                 return ui_fail(app->ui, "%s. Nothing was changed: deploy with --only %s --pull in the project's folder",
                                error.text, service->name);
+        return 0;
+}
+
+static int revise_service(Update *update, Service *service) {
+        _cleanup_(open_bundle_deinit) OpenBundle bundle = {0};
+        App *app = &update->app;
+        json_t *recording = NULL;
+
+        if (revision_open_bundle(app, service, &bundle) != 0)
+                return CLI_FAILED;
+        if (string_list_contains(&update->outdated, service->name) &&
+            (check_editions_are_shared(update, service) != 0 ||
+             app_renew_service(app, &update->revision, service, &bundle, &recording) != 0))
+                return CLI_FAILED;
+        if (recording && json_object_set_new(update->recordings, service->name, recording) < 0)
+                return app_out_of_memory(app);
+        if (string_list_contains(&update->moved, service->name) && pull_image(update, service, &bundle) != 0)
+                return CLI_FAILED;
         return revision_set_bundle(app, &update->revision, service, &bundle);
 }
 
@@ -141,10 +198,25 @@ static int make_version(Update *update) {
                         return CLI_FAILED;
         if (revision_write_units(app, revision) != 0)
                 return CLI_FAILED;
-        return revision_list_concerned(app, revision, &update->concerned);
+        if (revision_list_concerned(app, revision, &update->concerned) != 0)
+                return CLI_FAILED;
+        /* A new edition may change no service. An empty list would mean all, and start those that are stopped. */
+        if (update->concerned.length == 0 && string_list_add_all(&update->concerned, &update->taken) < 0)
+                return app_out_of_memory(app);
+        return app_add_dependencies(app, revision->version, &update->concerned);
 }
 
 /* ---- the verb ---- */
+
+static void describe_editions(const App *app, const Service *service) {
+        service_editions_foreach (service, pinned) {
+                const Edition *newer = NULL;
+
+                if (app_find_newer_edition(pinned, &newer, &(Error){0}) == 0 && newer)
+                        app_advise(app, "%s goes from edition %u of " COMPOSE_SHIPPED "%s to %u.", service->name,
+                                   pinned->number, newer->name, newer->number);
+        }
+}
 
 static int show_plan(Update *update) {
         App *app = &update->app;
@@ -159,7 +231,25 @@ static int show_plan(Update *update) {
                                  "%s has shared its image with a service that is updated, and keeps "
                                  "the old one",
                                  service->name);
+        version_foreach (update->revision.version, service)
+                if (json_object_get(update->recordings, service->name))
+                        describe_editions(app, service);
         return update->no_copy ? 0 : app_preview_copy(app, update->revision.version, APP_COPY_ALL);
+}
+
+/* An edition that changes no service makes no version, so the current one gets its notes. */
+static int seal(Update *update, Version **ret) {
+        Version *revised = update->revision.version;
+        App *app = &update->app;
+        json_t *recording;
+        const char *name;
+
+        json_object_foreach (update->recordings, name, recording)
+                if (app_seal_renewal(app, version_service(revised, name), recording) != 0)
+                        return CLI_FAILED;
+        if (revision_seal(app, &update->revision, ret) != 0)
+                return CLI_FAILED;
+        return *ret == revised ? 0 : sources_renew(app, *ret, revised, &(*ret)->commit);
 }
 
 static int carry_out(Update *update) {
@@ -171,7 +261,7 @@ static int carry_out(Update *update) {
         if (cli_ask("Update?", update->change.yes, &error) < 0)
                 return ui_fail(app->ui, "%s", error.text);
         if ((!update->no_copy && app_copy_before(app, update->revision.version, APP_COPY_ALL, &update->copies) != 0) ||
-            revision_seal(app, &update->revision, &request->version) != 0)
+            seal(update, &request->version) != 0)
                 return CLI_FAILED;
         request->verb = CHANGE_DEPLOY;
         request->services = &update->concerned;
@@ -201,10 +291,10 @@ static int run(Update *update) {
 }
 
 int app_verb_update(void *group, VerbCall *call) {
-        _cleanup_(update_deinit) Update update = {.images = json_object()};
+        _cleanup_(update_deinit) Update update = {.recordings = json_object(), .images = json_object()};
         bool checks = false, as_json = false;
         const Option options[] = {
-                {"check", 0, OPTION_SWITCH, NULL, NULL, "only list the newer images; without APP, of all applications",
+                {"check", 0, OPTION_SWITCH, NULL, NULL, "only list what is newer; without APP, of all applications",
                  &checks, NULL},
                 VERB_FORM_OPTION(as_json),
                 APP_NO_COPY_OPTION(update.no_copy),

@@ -17,7 +17,7 @@ const Verb app_verbs[] = {
         {"restart", "[APP] [SERVICE…]", "restart the instances of services one by one", app_verb_restart,
          "restart shop web", 0},
         {"scale", "[APP] SERVICE=N…", "set the number of instances", app_verb_scale, "scale shop web=3", 0},
-        {"update", "[APP] [SERVICE…]", "pull the tags again, and roll out the newer images", app_verb_update,
+        {"update", "[APP] [SERVICE…]", "roll out newer images, and newer editions of shipped projects", app_verb_update,
          "update shop web", 0},
         {"versions", "[APP]", "list the versions that are kept", app_verb_versions, "versions shop", 0},
         {"diff", "[APP] [FROM [TO]]", "name what differs between two versions (default: the last change)",
