@@ -99,6 +99,15 @@ def load_image(*hosts: Host) -> None:
         list(pool.map(load, hosts))
 
 
+def import_installed_debian(host: Host) -> None:
+    """A base image that has the packages already, and skips their installation. The page builds twice, and sends each image to all machines."""
+    with (packages() / "layer.tar").open("rb") as layer:
+        host.run("docker", "import", "-", "installed", stdin=layer, check=True)
+    host.write("/root/base/skip", "#!/bin/sh\nmkdir -p /var/lib/apt/lists/partial\n", 0o755)
+    host.write("/root/base/Dockerfile", "FROM installed\n" + "".join(f"COPY skip /usr/local/bin/{name}\n" for name in ("apt-get", "useradd", "localedef")))
+    host.ok("docker", "build", "--tag", "debian:13-slim", "/root/base")
+
+
 def write_project(host: Host, folder: str, compose: str = "") -> None:
     """A project that includes the example, with IMAGE in place of its build. `compose` is the rest of its file. User and database are "postgres"."""
     host.write(f"{folder}/postgres/compose.yaml", (EXAMPLE / "compose.yaml").read_text().replace("build: .", f"image: {IMAGE}"))

@@ -8,7 +8,7 @@ import pytest
 from failovers import Cluster
 from hosts import Hosts, needs_hosts
 from pages import HostsReader
-from postgres_example import EXAMPLE, debian_root, packages
+from postgres_example import EXAMPLE, debian_root, import_installed_debian, packages
 from stores import BUILD
 
 pytestmark = [needs_hosts, pytest.mark.variant]
@@ -33,15 +33,6 @@ def import_debian(host, folder):
         subprocess.run(["sh", "-ec", """cp -r "$0" srv/debs; (cd srv/debs; dpkg-scanpackages . >Packages); rm -f etc/apt/sources.list.d/*
             echo 'deb [trusted=yes] file:/srv/debs ./' >etc/apt/sources.list; tar -c --exclude='./dev/*' . | "$@" """,
                         packages() / "debs", *host.command("docker", "import", "-", "debian:13-slim")], cwd=root.path, check=True)
-
-
-def import_installed_debian(host):
-    """A base image that has the packages already, and skips their installation. The page builds twice, and sends each image to all machines."""
-    with (packages() / "layer.tar").open("rb") as layer:
-        host.run("docker", "import", "-", "installed", stdin=layer, check=True)
-    host.write("/root/base/skip", "#!/bin/sh\nmkdir -p /var/lib/apt/lists/partial\n", 0o755)
-    host.write("/root/base/Dockerfile", "FROM installed\n" + "".join(f"COPY skip /usr/local/bin/{name}\n" for name in ("apt-get", "useradd", "localedef")))
-    host.ok("docker", "build", "--tag", "debian:13-slim", "/root/base")
 
 
 def test_the_dockerfile_builds_from_debians_packages_also_with_crlf(tmp_path: Path) -> None:
