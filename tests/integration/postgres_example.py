@@ -37,9 +37,9 @@ LEFT_OUT = ["./dev/*", "./usr/share/doc", "./usr/share/man", "./usr/share/locale
 
 
 def instructions() -> dict[str, str]:
-    """The first of each kind in the Dockerfile. Its second RUN only mends line ends."""
+    """The first of each kind in the Dockerfile. The later RUNs only add the project's packages, and mend line ends."""
     found = re.findall(r"^([A-Z]+) (.*)", (EXAMPLE / "Dockerfile").read_text().replace("\\\n", ""), re.M)
-    assert [name for name, _ in found] == ["FROM", "RUN", "COPY", "RUN", "ENV", "USER", "VOLUME", "HEALTHCHECK", "CMD"]
+    assert [name for name, _ in found] == ["FROM", "RUN", "ARG", "RUN", "COPY", "RUN", "ENV", "USER", "VOLUME", "HEALTHCHECK", "CMD"]
     return dict(reversed(found))
 
 
@@ -110,7 +110,7 @@ def import_installed_debian(host: Host) -> None:
 
 def write_project(host: Host, folder: str, compose: str = "") -> None:
     """A project that includes the example, with IMAGE in place of its build. `compose` is the rest of its file. User and database are "postgres"."""
-    host.write(f"{folder}/postgres/compose.yaml", (EXAMPLE / "compose.yaml").read_text().replace("build: .", f"image: {IMAGE}"))
+    host.write(f"{folder}/postgres/compose.yaml", re.sub("build: .*", f"image: {IMAGE}", (EXAMPLE / "compose.yaml").read_text()))
     host.write(f"{folder}/compose.yaml", f"include: [postgres/compose.yaml]\n{compose}")
     host.write(f"{folder}/.env", f"POSTGRES_PASSWORD={PASSWORD}\n")
 

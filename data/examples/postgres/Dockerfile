@@ -11,6 +11,13 @@ RUN export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 \
     && localedef --inputfile=en_US --charmap=UTF-8 en_US.UTF-8 \
     && rm -r /var/lib/apt/lists/*
 
+# Further packages of Debian, such as extensions.
+ARG POSTGRES_PACKAGES=
+RUN [ -z "$POSTGRES_PACKAGES" ] || { export DEBIAN_FRONTEND=noninteractive \
+    && apt-get update \
+    && apt-get install --yes --no-install-recommends --no-remove $POSTGRES_PACKAGES \
+    && rm -r /var/lib/apt/lists/*; }
+
 COPY --chmod=755 member /opt/member
 # A checkout on Windows may have changed the line ends.
 RUN find /opt/member -maxdepth 1 -type f -exec sed -i 's/\r$//' {} +

@@ -1,8 +1,8 @@
 # PostgreSQL on three machines. Other services connect to "db". See docs/postgres.md.
 services:
   postgres:
-    build: .
-    environment: [POSTGRES_USER, POSTGRES_DB, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD:?}"]
+    build: {context: ., args: [POSTGRES_PACKAGES]}
+    environment: [POSTGRES_USER, POSTGRES_DB, POSTGRES_INITDB_ARGS, POSTGRES_SETTINGS, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD:?}"]
     scale: 3
     restart: always
     stop_grace_period: 1m

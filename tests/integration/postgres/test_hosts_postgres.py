@@ -454,6 +454,58 @@ def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
         assert read_and_remove_kept(shop, other, "SELECT count(*) FROM rows WHERE id = 'parted'") == "1"
 
 
+def setting(shop, name):
+    """The values that the members run with."""
+    return {sql(host, f"SHOW {name}") for host in shop.hosts}
+
+
+@second_cluster
+def test_the_project_s_settings_come_and_go_with_a_deploy(shop):
+    inside(shop.hosts[0], "patronictl edit-config --force --pg work_mem=5MB --pg max_replication_slots=11")
+    given = {"max_connections": "120", "max_replication_slots": "12", "work_mem": "6MB", "search_path": '"$user", public, pg_temp',
+             "shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.max": "200"}
+    shop.deploy("-e", "POSTGRES_SETTINGS=" + " ".join(f"{name}='{value}'" for name, value in given.items()))
+    assert {name: setting(shop, name) for name in given} == {name: {value} for name, value in given.items()}
+    shop.faering("app", "rollback", "shop", "--yes")
+    assert [setting(shop, name) for name in ("max_replication_slots", "work_mem", "shared_preload_libraries")] == [{"11"}, {"5MB"}, {""}]
+    inside(shop.hosts[0], "patronictl restart postgres --force --role primary")
+    shop.wait_whole()
+    assert sql(shop.members()[0], "SHOW max_connections") == "100"
+
+
+@pytest.mark.variant
+@second_cluster
+@pytest.mark.parametrize("text, why", [
+    ("work_men=6MB", 'unrecognized configuration parameter "work_men"'),
+    ("shared_preload_libraries=missing", 'could not access file "missing"'),
+    ("shared_preload_libraries=pg_stat_statements pg_stat_statements.max=many", 'invalid value for parameter "pg_stat_statements.max"'),
+    ("max_connections=10", "Patroni does not allow"),
+], ids=["name", "library", "extension", "patroni"])
+def test_a_bad_setting_fails_the_deploy_and_spares_the_primary(shop, text, why):
+    host = shop.members()[0]
+    started = sql(host, "SELECT pg_postmaster_start_time()")
+    assert why in shop.deploy("-e", f"POSTGRES_SETTINGS={text}", code=1).stderr
+    assert sql(host, "SELECT pg_postmaster_start_time()") == started
+
+
+@pytest.mark.variant
+def test_an_unsafe_setting_on_a_standby_turns_the_status_red(shop):
+    first, standby, _ = shop.members()
+    with shop.says(first, "runs with fsync=off"):
+        inside(standby, 'psql -U "$POSTGRES_USER" -c "ALTER SYSTEM SET fsync = off" -c "SELECT pg_reload_conf()" postgres')
+    shop.wait_red()
+    inside(standby, 'psql -U "$POSTGRES_USER" -c "ALTER SYSTEM RESET fsync" -c "SELECT pg_reload_conf()" postgres')
+
+
+@pytest.mark.variant
+def test_standbys_follow_a_primary_with_higher_limits(shop):
+    standby = shop.members()[1]
+    with shop.says(standby, "higher limits"):
+        inside(standby, "patronictl edit-config --force --pg max_locks_per_transaction=70")
+        shop.wait("the primary knows the setting", lambda: "max_locks" in inside(standby, "patronictl list | grep Leader"))
+        inside(standby, "patronictl restart postgres --force --role primary")
+
+
 @pytest.mark.full
 @second_cluster
 def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):

@@ -19,6 +19,7 @@ import rules
 import server
 import settings
 import store
+import tuning
 import volume
 import wal
 from settings import NAME, log
@@ -86,7 +87,8 @@ class Member:
             objection = wait_for_consent()
             return not objection, objection or "yes"
         if path == "/report":
-            return True, rules.Report(NAME, not not_ready, len(self.watch.others.get() or []), bool(self.watch.kept.get()))._asdict()
+            report = rules.Report(NAME, not not_ready, len(self.watch.others.get() or []), bool(self.watch.kept.get()), self.watch.look().unsafe)
+            return True, report._asdict()
         reason = {"/ready": not_ready, "/complete": self.not_complete or stale}.get(path, "there is no such check")
         return not reason, reason or "yes"
 
@@ -135,7 +137,7 @@ class Member:
         if any(other.state == rules.State.PRIMARY for other in others):
             return True
         if not rules.may_create(self.watch.look_now().position, others):
-            self.say(f'Waiting for a primary, or for {rules.MEMBERS} empty instances of the service "{settings.SERVICE}". Others that answer: {len(others)}.')
+            self.say(f'Waiting for a primary, or for {rules.MEMBERS} empty instances of the service "{settings.service()}". Others that answer: {len(others)}.')
             return False
         log("No member has data, so this one creates a new database.")
         store.forget_database()
@@ -146,6 +148,7 @@ class Member:
         while True:
             try:
                 if self.prepare():
+                    tuning.share()
                     return
             except OSError as error:
                 self.say(f'Cannot start yet: {error}. The service needs "store: true", and a majority of the machines.')
@@ -235,7 +238,6 @@ class Member:
 
     def run(self) -> None:
         configuration = settings.RUN / "patroni.yml"
-        configuration.write_text(json.dumps(settings.patroni(), ensure_ascii=False), encoding="utf-8")
         Sensor(self.help_takeover)
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
@@ -244,6 +246,7 @@ class Member:
             volume.repair()
             wal.forget_later_histories(settings.DATA)
             self.wait_until_prepared()
+            configuration.write_text(json.dumps(settings.patroni(tuning.local()), ensure_ascii=False), encoding="utf-8")
             patroni = subprocess.Popen(["patroni", configuration])
             try:
                 self.supervise(patroni)
@@ -281,6 +284,7 @@ def main() -> None:
     os.environ.update(settings.login())
     threading.excepthook = crash
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(0))
+    tuning.try_out()
     member = Member()
     serve(member)
     member.run()

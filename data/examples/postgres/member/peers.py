@@ -7,7 +7,7 @@ from typing import Any
 
 import rules
 import web
-from settings import MEMBER_PORT, NAME, SERVICE
+from settings import MEMBER_PORT, NAME, service
 
 
 def ask(host: str, path: str) -> Any:
@@ -25,7 +25,7 @@ def ask_others(path: str) -> Iterator[Any]:
             answers.put(None)
 
     try:
-        addresses = set(socket.gethostbyname_ex(f"tasks.{SERVICE}")[2]) - {socket.gethostbyname(NAME)}
+        addresses = set(socket.gethostbyname_ex(f"tasks.{service()}")[2]) - {socket.gethostbyname(NAME)}
     except OSError:
         return
     for address in addresses:
@@ -57,7 +57,7 @@ def positions() -> Iterator[rules.Position]:
 
 
 def reports() -> list[rules.Report]:
-    return [rules.Report(answer["name"], answer["is_ready"], answer["peers"], answer.get("keeps_data", False)) for answer in ask_others("/report")]
+    return [rules.Report(**{name: answer[name] for name in rules.Report._fields if name in answer}) for answer in ask_others("/report")]
 
 
 def judge_promotion() -> tuple[str, bool]:

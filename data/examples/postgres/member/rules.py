@@ -67,6 +67,8 @@ class Facts(NamedTuple):
     has_store: bool = True
     has_committed: bool = True  # since it became the primary
     keeps_data: bool = False  # which may have commits that the database lacks
+    unsafe: str = ""  # a setting with which it can lose commits
+    is_outgrown: bool = False  # It has stopped its replay, because a limit such as max_connections is higher on the primary.
     complaints: int = 0
     postmaster_silent: float = 0  # It neither answers nor starts processes. "Too many clients" is an answer.
     patroni_silent: float = 0
@@ -82,6 +84,7 @@ class Report(NamedTuple):
     is_ready: bool
     peers: int  # how many others it reaches
     keeps_data: bool = False
+    unsafe: str = ""
 
 
 def why_end(facts: Facts) -> str:
@@ -90,6 +93,8 @@ def why_end(facts: Facts) -> str:
         return "the postmaster hangs"
     if facts.patroni_silent >= PATRONI_HANGS:
         return "Patroni hangs"
+    if facts.is_outgrown:
+        return "it must start again with the primary's higher limits"
     if not facts.was_primary:
         return ""
     if facts.lock_unrenewed >= LOCK_AT_RISK:
@@ -120,12 +125,14 @@ def why_not_ready(facts: Facts) -> str:
 def why_not_complete(facts: Facts, others: list[Report]) -> str:
     """Why the database might not survive the loss of any one member. Only the primary can say that it would."""
     keeper = "this member" if facts.keeps_data else next((other.name for other in others if other.keeps_data), "")
+    unsafe = facts.unsafe or next((other.unsafe for other in others if other.unsafe), "")
     reasons = (
         (facts.state != State.PRIMARY, "this member is not the primary"),
         (len(others) != MEMBERS - 1, f"{len(others) + 1} of {MEMBERS} members answer"),
         (not all(other.is_ready for other in others), "a standby is not ready"),
         (any(other.peers < MEMBERS - 1 for other in others), "a standby does not reach all members"),
         (not facts.is_automatic, "Patroni is paused, or not in strict quorum mode"),
+        (bool(unsafe), f"a member runs with {unsafe}, so confirmed commits could be lost"),
         (not facts.has_right_password, "POSTGRES_PASSWORD is no longer the user's password, so standbys could not log in again"),
         (bool(keeper), f"{keeper} keeps a folder data.kept.N, which may have commits that the database lacks; see docs/postgres.md"),
     )

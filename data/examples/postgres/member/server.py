@@ -9,6 +9,7 @@ import psutil
 import psycopg2
 
 import aside
+import tuning
 import volume
 import wal
 from rules import LATE, Log, Position, State
@@ -17,7 +18,7 @@ from settings import DATA, NAME, PROBE, RUN, TAKE_OVER
 ERRORS = (OSError, psycopg2.Error, psutil.Error)
 SSL_REQUEST = struct.pack("!II", 8, 80877103)
 # The user's own defaults must not cut the probe's commit short.
-OPTIONS = "-c synchronous_commit=on -c statement_timeout=0 -c transaction_timeout=0 -c default_transaction_isolation=read\\ committed"
+OPTIONS = "-c statement_timeout=0 -c transaction_timeout=0 -c default_transaction_isolation=read\\ committed"
 
 LOOK = """
 SELECT pg_is_in_recovery(),
@@ -26,7 +27,10 @@ SELECT pg_is_in_recovery(),
        (SELECT sender_host FROM pg_stat_get_wal_receiver() WHERE status = 'streaming'),
        bool_or(backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
        bool_or(application_name = 'member commit' AND wait_event IN ('WALWrite', 'WalWrite', 'WalSync')),
-       max(pid) FILTER (WHERE backend_type = 'walreceiver' AND wait_event ILIKE '%connect' AND backend_start < now() - interval '5 s')
+       max(pid) FILTER (WHERE backend_type = 'walreceiver' AND wait_event ILIKE '%connect' AND backend_start < now() - interval '5 s'),
+       CASE WHEN pg_is_in_recovery() THEN pg_get_wal_replay_pause_state() = 'paused' END,
+       (SELECT min(name || '=' || current_setting(name)) FROM unnest('{fsync,full_page_writes,synchronous_commit}'::text[]) name
+        WHERE current_setting(name) NOT IN ('on', 'remote_apply'))
 FROM pg_stat_get_activity(NULL)
 """
 
@@ -37,18 +41,21 @@ class Look(NamedTuple):
     waits_for_log: bool = False
     waits_for_disk: bool = False
     stuck_receiver: int | None = None  # the process that has been connecting to a primary for too long
+    unsafe: str = ""
+    is_outgrown: bool = False
 
 
 class Session:
     """A connection that is kept, so that it still works when clients have taken all others."""
 
-    def __init__(self, purpose: str) -> None:
+    def __init__(self, purpose: str, synchronous_commit: str = "") -> None:
         self.name = f"member {purpose}"
+        self.options = f"{OPTIONS} -c synchronous_commit={synchronous_commit}" if synchronous_commit else OPTIONS
         self.connection: Any = None
 
     def row(self, query: str) -> Any:
         if not self.connection or self.connection.closed:
-            self.connection = psycopg2.connect(host=str(RUN), dbname="postgres", application_name=self.name, options=OPTIONS)
+            self.connection = psycopg2.connect(host=str(RUN), dbname="postgres", application_name=self.name, options=self.options)
             self.connection.autocommit = True
         with self.connection.cursor() as cursor:
             cursor.execute(query)
@@ -74,7 +81,8 @@ def look(session: Session) -> Look:
         has_had_data = aside.folders("old") or aside.folders("kept")
         return Look(Position(NAME, State.EMPTY if has_had_data else State.NEW, has_old_data=aside.can_take_back()))
     try:
-        is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver = session.row(LOOK)
+        is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver, is_paused, unsafe = session.row(LOOK)
+        is_outgrown = is_paused and any(int(session.row(f"SHOW {name}")[0]) < least for name, least in tuning.primary_limits().items())
         log = wal.read(DATA, int(max(applied, received or 0) if is_standby else applied))
     except ERRORS:
         return Look(Position(NAME, State.UNKNOWN, log=read_history(), is_forced=is_forced()))
@@ -87,7 +95,7 @@ def look(session: Session) -> Look:
     else:
         state = State.UNKNOWN  # After a start, it accepts queries before it has read all the log on its own disk.
     position = Position(NAME, state, volume.is_intact(), log, source or "", is_forced=is_forced())
-    return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver)
+    return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver, unsafe or "", bool(is_outgrown))
 
 
 def commit(session: Session) -> None:

@@ -1,8 +1,12 @@
 """The container's variables and paths, and Patroni's configuration that follows from them."""
+import functools
 import hashlib
 import os
+import re
 import socket
+import subprocess
 from pathlib import Path
+from typing import Any
 
 PROGRAMS = Path(__file__).resolve().parent
 VOLUME = Path("/var/lib/postgresql")
@@ -14,13 +18,36 @@ STORE = ("faering-store", 2379)
 MEMBER_PORT = 8009
 
 NAME = socket.gethostname()  # An instance keeps it for life, and the others can resolve it.
-SERVICE = os.environ.get("POSTGRES_SERVICE") or "postgres"
 USER = os.environ.get("POSTGRES_USER") or "postgres"
 DATABASE = os.environ.get("POSTGRES_DB") or USER
+
+FIRST_CONFIGURATION: dict[str, Any] = {  # Patroni keeps it in the store, where "patronictl edit-config" changes it.
+    "ttl": 20,  # Patroni's minimum
+    "loop_wait": 2,
+    "retry_timeout": 9,
+    "primary_start_timeout": 0,
+    "synchronous_mode": "quorum",
+    "synchronous_mode_strict": True,
+    "check_timeline": True,
+    "maximum_lag_on_failover": 1 << 60,  # What both standbys lack was never confirmed, however much it is.
+    "max_timelines_history": 20,
+    "postgresql": {"use_pg_rewind": True},
+}
 
 
 def log(text: str) -> None:
     print(f"member: {text}", flush=True)
+
+
+@functools.cache
+def service() -> str:
+    """The name of this container's service, from the reverse look-up APP.SERVICE.N.NETWORK. A guess could join another database, so this may raise OSError."""
+    if given := os.environ.get("POSTGRES_SERVICE"):
+        return given
+    answer = subprocess.run(["getent", "--service=dns", "hosts", socket.gethostbyname(NAME)], capture_output=True, text=True, check=False).stdout
+    if found := re.search(r"\s[^.\s]+\.(\S+?)\.\d+\.", answer):
+        return found[1]
+    raise OSError("the cluster network does not tell the name of this service, and POSTGRES_SERVICE is not set")
 
 
 def password() -> str:
@@ -39,10 +66,10 @@ def login() -> dict[str, str]:
     return {"PGUSER": USER, "PGPASSWORD": password()}
 
 
-def patroni() -> dict[str, object]:
+def patroni(parameters: dict[str, str]) -> dict[str, object]:
     api_password = hashlib.pbkdf2_hmac("sha256", password().encode(), b"patroni", 4096).hex()
     return {
-        "scope": SERVICE,
+        "scope": service(),
         "name": NAME,
         "log": {"level": "WARNING", "traceback_level": "DEBUG", "loggers": {"patroni.postgresql.rewind": "INFO"}},
         "etcd": {"hosts": [f"{STORE[0]}:{STORE[1]}"], "use_proxies": True},
@@ -52,25 +79,13 @@ def patroni() -> dict[str, object]:
             "connect_address": f"{NAME}:8008",
             "authentication": {"username": "patroni", "password": api_password},
         },
-        "bootstrap": {
-            "dcs": {
-                "ttl": 20,  # Patroni's minimum
-                "loop_wait": 2,
-                "retry_timeout": 9,
-                "primary_start_timeout": 0,
-                "synchronous_mode": "quorum",
-                "synchronous_mode_strict": True,
-                "check_timeline": True,
-                "maximum_lag_on_failover": 1 << 60,  # What both standbys lack was never confirmed, however much it is.
-                "max_timelines_history": 20,
-                "postgresql": {"use_pg_rewind": True},
-            },
-        },
+        "bootstrap": {"dcs": FIRST_CONFIGURATION},
         "postgresql": {
             "listen": "0.0.0.0:5432",
             "connect_address": f"{NAME}:5432",
             "data_dir": str(DATA),
             "custom_conf": str(PROGRAMS / "postgresql.conf"),
+            "parameters": parameters,
             "pgpass": str(RUN / "pgpass"),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,

@@ -3,9 +3,8 @@ import json
 from typing import Any, NamedTuple
 
 import web
-from settings import NAME, SERVICE, STORE
+from settings import NAME, STORE, service
 
-FOLDER = f"/service/{SERVICE}"
 NOTE_SECONDS = 5
 
 
@@ -21,15 +20,20 @@ class Keys(NamedTuple):
 
 def call(method: str, key: str, **query: object) -> Any:
     """A missing key and a condition that does not hold are no failures."""
-    status, answer = web.request(STORE, method, f"/v2/keys{FOLDER}{key}", 3, **query)
+    status, answer = web.request(STORE, method, f"/v2/keys/service/{service()}{key}", 3, **query)
     if status not in (200, 201, 404, 412):
         raise OSError(f"the store answers {status}: {answer}")
     return answer.get("node", {})
 
 
+def replace(key: str, before: str | None, value: str) -> bool:
+    """Returns False if the key no longer has the value `before`, which is None for a missing key."""
+    return bool(call("PUT", key, value=value, **({"prevValue": before} if before else {"prevExist": "false"})))
+
+
 def read() -> Keys:
     top = call("GET", "", recursive="true").get("nodes", [])
-    nodes = {node["key"].removeprefix(f"{FOLDER}/"): node for entry in top for node in entry.get("nodes", [entry])}
+    nodes = {node["key"].removeprefix(f"/service/{service()}/"): node for entry in top for node in entry.get("nodes", [entry])}
     values = {key: node.get("value", "") for key, node in nodes.items()}
     sync, config = (json.loads(values.get(key) or "{}") for key in ("sync", "config"))
     leader = values.get("leader", "")

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import tuning
 from settings import DATA, DATABASE, PROGRAMS, USER, VOLUME, log
 
 NEW = VOLUME / "data.new"  # a database that is being created, cloned or deleted
@@ -106,6 +107,7 @@ def create() -> None:
     # After a takeover, commits wait until the standby has fetched the current segment of the log from its start. So segments are small.
     options = ["--wal-segsize=1", *shlex.split(os.environ.get("POSTGRES_INITDB_ARGS", ""))]
     subprocess.run(["initdb", "--data-checksums", "--auth=trust", "--no-instructions", f"--username={USER}", *options, NEW], check=True)
+    tuning.add_to(NEW)
     subprocess.run(["pg_ctl", "start", "--silent", "--pgdata", NEW, "--options=-c listen_addresses="], check=True)
     subprocess.run(["psql", "--quiet", "--set=ON_ERROR_STOP=1", f"--set=name={DATABASE}", "postgres"], input=SET_UP, text=True, check=True)
     for script in sorted(SCRIPTS.glob("[!.]*")):

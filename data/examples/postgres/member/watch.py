@@ -61,7 +61,7 @@ class Timers:
 
 class Watch:
     def __init__(self) -> None:
-        self.looks, self.commits = server.Session("look"), server.Session("commit")
+        self.looks, self.commits = server.Session("look"), server.Session("commit", synchronous_commit="on")
         self.looking = threading.Lock()
         self.sorting = threading.Lock()  # keeps the data in place while it is sealed
         self.confirmed = 0  # commits since this member became the primary
@@ -162,6 +162,8 @@ class Watch:
             has_store=bool(keys),
             has_committed=self.confirmed > 0,
             keeps_data=bool(self.kept.get()),
+            unsafe=look.unsafe,
+            is_outgrown=look.is_outgrown,
             complaints=keys.complaints if keys else 0,
             postmaster_silent=held("postmaster", self.silence.get()),
             patroni_silent=held("patroni", keys, keys.member_index if keys else 0),
