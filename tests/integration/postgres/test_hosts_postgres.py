@@ -7,7 +7,7 @@ import sys
 import pytest
 from host_machines import form_cluster
 from hosts import Hosts, needs_hosts, wait_until
-from postgres_example import CLIENT_IMAGE, container, load_image, primary, sql, try_sql, write_project
+from postgres_example import CLIENT_IMAGE, IMAGE, container, load_image, primary, sql, try_sql, write_project
 from stores import ROOT
 
 sys.path.append(str(ROOT / "tests/soak"))
@@ -452,6 +452,54 @@ def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
         assert not primary(shop.hosts)
         inside(lone, "take-over --lose-commits")
         assert read_and_remove_kept(shop, other, "SELECT count(*) FROM rows WHERE id = 'parted'") == "1"
+
+
+@second_cluster
+def test_a_dropped_table_comes_back_from_a_copy_beside_the_live_database(shop):
+    first, standby, _ = shop.members()
+    started, volume = sql(first, "SELECT pg_postmaster_start_time()"), volume_of(standby)["Name"]
+    inside(first, "primary psql -c 'CREATE TABLE prices AS SELECT generate_series(1, 1000) AS id'")
+    shop.wait_for_rows()
+    shop.faering("volume", "copy", volume)
+    inside(first, "primary psql -c 'DROP TABLE prices'")
+    export, take = f"faering volume export {volume} --from latest", "shop postgres -- from-copy pg_dump -Fc -t prices"
+    first.ok("bash", "-o", "pipefail", "-c", f"{export} | faering app run -T {take} >/root/prices.dump")
+    first.sh("""faering app exec -T shop postgres -- sh -c 'primary pg_restore -d "$POSTGRES_DB" --single-transaction' </root/prices.dump""")
+    assert inside(first, "primary psql -Atc 'SELECT count(*) FROM prices'") == "1000\n"
+    for command, why in ((f"{export} | head -c 10240000 | faering app run -T {take}", "not a complete archive"),
+                         (f"tar -cC /etc hostname | faering app run -T {take}", "has no database"),
+                         (f"faering app exec -T {take} </dev/null", "is a member")):
+        done = first.run("sh", "-c", command)
+        assert done.returncode == 1 and why in done.stderr, done.stderr
+    assert sql(first, "SELECT pg_postmaster_start_time()") == started
+    assert all(host.ok("docker", "volume", "ls", "--quiet").count(".postgres.") == 1 for host in shop.hosts)
+
+
+def copy_files(host, target):
+    """Does what a copy does."""
+    name, data = container(host), volume_of(host)["Source"]
+    host.sh(f"docker pause {name}; cp -a {data} {target}; docker unpause {name}")
+
+
+@second_cluster
+@pytest.mark.parametrize("harm, why", [
+    ("true", ""),
+    ("rm -r ./*", "has no database"),
+    ("rm data/pg_wal/0*", "has not started"),
+    ("echo rubbish | dd of=data/$0 bs=1 seek=8000 conv=notrunc", "invalid page"),
+], ids=["whole", "empty", "log", "page"])
+def test_a_drill_passes_only_if_the_copy_can_be_read(shop, harm, why):
+    host = shop.members()[1]
+    copy_files(host, "/root/drilled")
+    try:
+        host.ok("sh", "-ec", f"cd /root/drilled; {harm}", sql(host, "SELECT pg_relation_filepath('pg_language')"))
+        host.ok("docker", "run", "--detach", "--name=drilled", "--network=none", "--volume=/root/drilled:/var/lib/postgresql", "--env=FAERING_DRILL=1",
+                f"--env=POSTGRES_USER={LOGIN['POSTGRES_USER']}", IMAGE)
+        verdict = "exited 1 " if why else "running 0 healthy"
+        shop.wait(verdict, lambda: verdict in host.ok("docker", "inspect", "--format={{.State.Status}} {{.State.ExitCode}} {{.State.Health.Status}}", "drilled"))
+        assert (why or "All tables of the copy can be read") in host.sh("docker logs drilled 2>&1")
+    finally:
+        host.sh("docker rm --force drilled; rm -r /root/drilled")
 
 
 def setting(shop, name):

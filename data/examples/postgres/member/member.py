@@ -12,7 +12,9 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Callable
 
+import alone
 import aside
 import peers
 import rules
@@ -254,7 +256,7 @@ class Member:
                 self.stop(patroni)
 
 
-def serve(member: Member) -> None:
+def serve(answer: Callable[[str], tuple[bool, object]]) -> None:
     class Handler(socketserver.StreamRequestHandler):
         timeout = 5
 
@@ -263,7 +265,7 @@ def serve(member: Member) -> None:
                 path = self.rfile.readline(1000).decode(errors="replace").split()[1]
                 while self.rfile.readline(1000).strip():
                     pass
-                passes, body = member.answer(path)
+                passes, body = answer(path)
                 self.wfile.write(f"HTTP/1.0 {'200 OK' if passes else '503 Service Unavailable'}\r\n\r\n{json.dumps(body)}\n".encode())
 
     class Server(socketserver.ThreadingTCPServer):
@@ -281,12 +283,16 @@ def crash(failure: threading.ExceptHookArgs) -> None:
 
 def main() -> None:
     os.umask(0o077)
-    os.environ.update(settings.login())
     threading.excepthook = crash
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(0))
+    if os.environ.get("FAERING_DRILL") == "1":
+        alone.drill()
+        serve(lambda path: (path == "/ready", "this is a drill, and the copy can be read"))
+        threading.Event().wait()
+    os.environ.update(settings.login())
     tuning.try_out()
     member = Member()
-    serve(member)
+    serve(member.answer)
     member.run()
 
 

@@ -13,6 +13,8 @@ DISK_HANGS = 20
 PATRONI_HANGS = 60
 REPLAY_STUCK = 30
 
+MIB = 1 << 20
+
 UNDECIDED = 'it and {} may each have commits that the other lacks. Start all members, or choose one with "take-over"; see docs/postgres.md'
 
 
@@ -137,6 +139,11 @@ def why_not_complete(facts: Facts, others: list[Report]) -> str:
         (bool(keeper), f"{keeper} keeps a folder data.kept.N, which may have commits that the database lacks; see docs/postgres.md"),
     )
     return why_not_ready(facts) or next((reason for holds, reason in reasons if holds), "")
+
+
+def reserve(disk_bytes: int) -> int:
+    """Faering calls a disk nearly full when it has less room than this."""
+    return min(disk_bytes // 4, max(256 * MIB, disk_bytes // 10), 5120 * MIB)
 
 
 def as_log(fields: dict[str, Any]) -> Log:

@@ -127,7 +127,7 @@ def share() -> None:
             log(f'{name} stays at {least}, as on the primary. To lower it, run "patronictl restart {settings.service()} --force" after the deploy.')
 
 
-def primary_limits() -> dict[str, int]:
+def primary_limits(folder: Path = DATA) -> dict[str, int]:
     """The limits of the primary, as far as this member has replayed its log."""
-    control = subprocess.run(["pg_controldata", DATA], capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"}, check=False).stdout
+    control = subprocess.run(["pg_controldata", folder], capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"}, check=False).stdout
     return {name: int(found[1]) for name, label in LIMITS.items() if (found := re.search(rf"^{label} setting: +(\d+)", control, re.M))}
