@@ -502,6 +502,49 @@ def test_a_drill_passes_only_if_the_copy_can_be_read(shop, harm, why):
         host.sh("docker rm --force drilled; rm -r /root/drilled")
 
 
+KEYS = "/_faering/application-keys/shop/service/postgres"
+
+
+def exchange_files(shop, source):
+    """Stops all members, gives each the files of a folder on its host, and keeps its own in /root/replaced. Returns what identifies each data folder."""
+    volumes = {host: volume_of(host)["Source"] for host in shop.hosts}
+    shop.faering("app", "stop", "shop", "postgres")
+    for host, data in volumes.items():
+        host.sh(f"cp -a {data} /root/next; find {data} -mindepth 1 -delete; cp -a {source}/. {data}; rm -rf {source} /root/replaced; mv /root/next /root/replaced")
+    return {host: host.ok("stat", "-c", "%i.%W", f"{data}/data") for host, data in volumes.items()}
+
+
+def spread_copy(shop):
+    """Puts one copy of a standby into /root/copy on each host."""
+    standby = shop.members()[1]
+    copy_files(standby, "/root/copy")
+    for host in (host for host in shop.hosts if host is not standby):
+        with subprocess.Popen(standby.command("tar", "-cC", "/root", "copy"), stdout=subprocess.PIPE) as tar:
+            host.run("tar", "-xC", "/root", "--numeric-owner", stdin=tar.stdout, check=True)
+
+
+@pytest.mark.parametrize("keys", ["later", pytest.param("foreign", marks=pytest.mark.variant), pytest.param("lost", marks=pytest.mark.variant)])
+def test_all_members_go_back_to_one_copy_and_return_to_their_own_files(shop, keys):
+    count = f"SELECT count(*) FROM rows WHERE id = 'after-{keys}'"
+    with without_writer(shop):
+        spread_copy(shop)
+        for _ in range(2):
+            old = shop.members()[0]
+            with stopped(old):
+                shop.members()
+            shop.wait_whole()
+        sql(shop.members()[0], f"INSERT INTO rows VALUES ('after-{keys}')")
+        for source, rows in (("/root/copy", "0"), ("/root/replaced", "1")):
+            folders = exchange_files(shop, source)
+            if keys != "later":
+                shop.faering("store", *(("set", f"{KEYS}/initialize", "7000000000000000001") if keys == "foreign" else ("rm", "--recursive", KEYS)))
+            shop.faering("app", "start", "shop", "postgres")
+            shop.wait_whole()
+            assert {sql(host, count) for host in shop.hosts} == {rows}
+            assert not any("data." in inside(host, "ls ~") for host in shop.hosts)
+            assert rows == "1" or all(inside(host, "stat -c %i.%W ~/data") == folders[host] for host in shop.hosts), "a member has cloned"
+
+
 def setting(shop, name):
     """The values that the members run with."""
     return {sql(host, f"SHOW {name}") for host in shop.hosts}

@@ -161,6 +161,18 @@ def test_a_member_with_the_example_of_0_4_0_is_a_witness_on_the_same_timeline():
     assert rules.why_not_promote(waiting(4, Fork(4)), [earlier]) and rules.why_not_promote(waiting(9), [earlier])
 
 
+def test_a_copy_is_cloned_unless_the_primary_has_just_begun_from_a_copy():
+    assert rules.has_gone_back_to(log(0), log(9, UNSURE))
+    for copy, current in ((log(0), log(9, SURE)), (log(0, UNSURE), log(9, UNSURE)), (log(0, SURE), log(9, UNSURE)), (log(0, system=8), log(9, UNSURE))):
+        assert not rules.has_gone_back_to(copy, current) and rules.why_replace(copy, current, True)
+
+
+def test_the_keys_of_another_database_go_only_if_no_member_needs_them():
+    own, other = waiting(5), Position("b", State.WAITING, True, log(5, system=8))
+    assert not rules.why_keep_keys(own, [own], 8) and not rules.why_keep_keys(own._replace(is_forced=True), [], 8)
+    assert rules.why_keep_keys(own, [], 8) and rules.why_keep_keys(own, [own, other], 8)
+
+
 def play_terms(chance):
     """Between the terms of primaries, volumes go back to any earlier state. A member is (records, forks, is_intact)."""
     members, copies, confirmed, numbers = [((0,), (), True)] * 3, [], set(), itertools.count(1)

@@ -51,19 +51,6 @@ def needs_old_data() -> bool:
     return aside.can_take_back() and [other.state == rules.State.PRIMARY for other in peers.positions()] == [False] * (rules.MEMBERS - 1)
 
 
-def why_replace(own: rules.Log, leader: str) -> str | None:
-    """Why this member must not follow the primary with its data. Returns None if there is no primary to compare with."""
-    if not leader or volume.is_empty():
-        return None
-    try:
-        current = aside.log_of_primary(leader)
-    except OSError:
-        return None
-    if volume.is_copy():
-        return "its volume is a copy, and the primary has the current data"
-    return "its log has another history than the primary's" if rules.is_astray(own, current) else ""
-
-
 class Member:
     def __init__(self) -> None:
         self.watch = Watch()
@@ -71,6 +58,7 @@ class Member:
         self.judged = time.monotonic()
         self.said = self.objection = ""
         self.compared: object = None  # the primary and the own history that were last found to fit
+        self.began_with = rules.Log()  # the own history before PostgreSQL started
         self.lock_index = 0
         self.leaderless = self.leader_silent = 0.0
         self.rivalry = Sensor(self.find_rivalry)
@@ -110,13 +98,34 @@ class Member:
         if not self.objection:
             store.ask_for_promotion()
 
-    def may_start_on_data(self, leader: str, others: list[rules.Position]) -> bool:
+    def why_replace(self, own: rules.Log, leader: str) -> str | None:
+        """Why this member must not follow the primary with its data. Returns None if there is no primary to compare with."""
+        if not leader or volume.is_empty():
+            return None
+        try:
+            current = aside.log_of_primary(leader)
+        except OSError:
+            return None
+        if volume.is_copy() and rules.has_gone_back_to(self.began_with, current):
+            volume.adopt_copy()
+        return rules.why_replace(own, current, volume.is_copy())
+
+    def may_start_on_data(self, keys: store.Keys, others: list[rules.Position]) -> bool:
         own = self.watch.look_now().position
-        if why := why_replace(own.log, leader):
+        self.began_with = own.log
+        if why := self.why_replace(own.log, keys.leader):
             self.set_aside(why)
-        elif why := rules.why_stay_down(own, others):
+            return False
+        is_foreign = own.log.system and keys.system not in (0, own.log.system)
+        why = rules.why_stay_down(own, others)
+        if is_foreign and not why:
+            why = "another database's primary has the lock" if keys.leader else rules.why_keep_keys(own, others, keys.system)
+        if why:
             self.not_ready = self.not_complete = why
             self.say(f"This member does not start PostgreSQL, because {why}.")
+        elif is_foreign:
+            log("The store names another database than the members have, so that key is removed.")
+            store.forget_system(keys.system)
         return not why
 
     def set_aside(self, why: str) -> None:
@@ -126,12 +135,12 @@ class Member:
     def prepare(self) -> bool:
         """Returns whether Patroni may start. An empty member needs a primary to clone, or the right to create the database."""
         store.release_lock()
-        leader = store.read().leader
-        if leader and server.refuses_password(leader):
+        keys = store.read()
+        if keys.leader and server.refuses_password(keys.leader):
             sys.exit("The primary refuses POSTGRES_USER with POSTGRES_PASSWORD. Change a password in the database first, and then the variable.")
         others = list(peers.positions())
         if not volume.is_empty():
-            return self.may_start_on_data(leader, others)
+            return self.may_start_on_data(keys, others)
         if aside.can_take_back():
             return True
         if len(others) >= rules.MEMBERS:
@@ -179,7 +188,7 @@ class Member:
         leader, own = self.watch.other_leader(), self.watch.look().position.log
         if facts.was_primary or self.compared == (leader, own.forks):
             return ""
-        why = why_replace(own, leader)
+        why = self.why_replace(own, leader)
         if why == "":
             self.compared = (leader, own.forks)
         return why or ""

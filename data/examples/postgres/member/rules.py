@@ -192,6 +192,19 @@ def why_keep(remains: Remains, current: Log) -> str:
     return "it may have commits that the database lacks"
 
 
+def why_replace(own: Log, current: Log, is_copy: bool) -> str:
+    """Why a member must clone the primary, whose log is `current`, rather than follow it."""
+    if is_copy:
+        return "its volume is a copy, and the primary has the current data"
+    return "its log has another history than the primary's" if is_astray(own, current) else ""
+
+
+def has_gone_back_to(copy: Log, current: Log) -> bool:
+    """Whether the primary has just begun from a copy, too, as after a rewind of all members. Commits would then wait for needless clones."""
+    forks = own_forks(current, copy)
+    return bool(copy.system) and not is_astray(copy, current) and len(forks) == 1 and not forks[0].is_sure
+
+
 def have_parted(one: Position, other: Position) -> bool:
     return is_astray(one.log, other.log) and is_astray(other.log, one.log)
 
@@ -209,6 +222,15 @@ def why_stay_down(own: Position, others: list[Position]) -> str:
         if own.state == State.UNKNOWN and rival.state != State.UNKNOWN:
             return f"{rival.name} must stop first"
     return ""
+
+
+def why_keep_keys(own: Position, others: list[Position], system: int) -> str:
+    """Why a member must not remove the keys of another database, `system`. Patroni does not start beside those, and its members end without them."""
+    if any(other.log.system == system and other.state != State.UNKNOWN for other in others):
+        return "another member runs with the database that the store names"
+    if own.is_forced or len(others) == MEMBERS - 1 or any(other.log.system == own.log.system for other in others):
+        return ""
+    return "the store names another database, which a member that is away may have"
 
 
 def settled(members: list[Position]) -> list[Position]:

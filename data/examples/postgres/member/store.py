@@ -16,6 +16,7 @@ class Keys(NamedTuple):
     is_strict: bool  # Patroni is in strict quorum mode
     is_paused: bool
     complaints: int  # how many standbys cannot reach this member
+    system: int  # identifies the database that the keys are about; 0 if they name none
 
 
 def call(method: str, key: str, **query: object) -> Any:
@@ -46,6 +47,7 @@ def read() -> Keys:
         is_strict=config.get("synchronous_mode") == "quorum" and bool(config.get("synchronous_mode_strict")),
         is_paused=bool(config.get("pause")),
         complaints=sum(key.startswith("cannot-reach/") and value == NAME for key, value in values.items()),
+        system=int(values["initialize"]) if values.get("initialize", "").isdecimal() else 0,
     )
 
 
@@ -68,6 +70,11 @@ def ask_for_promotion() -> None:
     request = json.dumps({"member": NAME})
     if not call("PUT", "/failover", value=request, prevExist="false", ttl=NOTE_SECONDS):
         call("PUT", "/failover", value=request, prevValue="{}", ttl=NOTE_SECONDS)
+
+
+def forget_system(system: int) -> None:
+    """Patroni writes the key again for the data that it starts with. The other keys follow the next primary."""
+    call("DELETE", "/initialize", prevValue=system)
 
 
 def forget_database() -> None:

@@ -73,6 +73,11 @@ def seal() -> None:
     write(SEAL, fingerprint())
 
 
+def adopt_copy() -> None:
+    """From now on the data counts like a new clone, which is sealed when it has caught up."""
+    remove(SEAL)
+
+
 def repair() -> None:
     """Runs before each start of Patroni."""
     if is_empty():
