@@ -337,6 +337,30 @@ def test_a_standby_that_has_missed_too_much_is_cloned_again(shop):
             sql(host, query)
 
 
+def test_the_log_of_an_absent_member_goes_when_other_data_needs_the_room(shop):
+    first, second, absent = shop.members()
+
+    def megabytes(host):
+        return int(inside(host, "du -sm ~/data/pg_wal").split()[0])
+
+    inside(first, "patronictl edit-config --force --pg max_wal_size=32MB --pg min_wal_size=4MB --pg wal_keep_size=16MB")
+    with shop.says(absent, "does not continue its own"), stopped(absent):
+        sql(first, "SELECT pg_logical_emit_message(true, 'load', repeat('x', 10 << 20)) FROM generate_series(1, 15)")
+        shop.wait("both keep the log", lambda: min(megabytes(first), megabytes(second)) > 150)
+        sql(first, "CHECKPOINT")
+        shop.wait_for_rows()
+        sql(second, "CHECKPOINT")
+        for host in (second, first):
+            assert megabytes(host) > 150
+            host.sh("fallocate -l $(($(df -m --output=avail /var | tail -1) - 900))M /var/tmp/other-data")
+            try:
+                shop.wait(f"{host.name} gives the log up", lambda host=host: megabytes(host) < 80)
+            finally:
+                host.ok("rm", "/var/tmp/other-data")
+        shop.wait_for_rows()
+    inside(first, "patronictl edit-config --force --pg max_wal_size=null --pg min_wal_size=null --pg wal_keep_size=null")
+
+
 @pytest.mark.variant
 def test_keys_that_are_lost_while_it_runs(shop):
     python(shop.members()[0], FORGET_KEYS)

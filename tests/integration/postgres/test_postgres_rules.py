@@ -173,6 +173,14 @@ def test_the_keys_of_another_database_go_only_if_no_member_needs_them():
     assert rules.why_keep_keys(own, [], 8) and rules.why_keep_keys(own, [own, other], 8)
 
 
+def test_the_log_of_an_absent_member_goes_before_the_disk_is_nearly_full():
+    gib, absent, slow, quick = 1 << 30, rules.Slot("absent", 1), rules.Slot("slow", 2, True), rules.Slot("quick", 3, True)
+    assert [rules.reserve(size * gib) >> 20 for size in (1, 2, 10, 100)] == [256, 256, 1024, 5120]
+    assert not rules.slots_to_release([absent, quick], 9, gib * 3 // 2, 10 * gib)
+    assert rules.slots_to_release([absent, quick, slow], 9, gib * 3 // 2 - 1, 10 * gib) == ["absent", "slow"]
+    assert not rules.slots_to_release([absent, quick, slow], 1, 0, 10 * gib), "that would free nothing"
+
+
 def play_terms(chance):
     """Between the terms of primaries, volumes go back to any earlier state. A member is (records, forks, is_intact)."""
     members, copies, confirmed, numbers = [((0,), (), True)] * 3, [], set(), itertools.count(1)

@@ -80,6 +80,13 @@ class Facts(NamedTuple):
     replay_stuck: float = 0  # A standby can log in at the primary, but gets nothing that it can replay.
 
 
+class Slot(NamedTuple):
+    """It keeps the log for another member, from this offset on."""
+    name: str
+    offset: int
+    is_active: bool = False
+
+
 class Report(NamedTuple):
     """What a member tells the others."""
     name: str
@@ -144,6 +151,14 @@ def why_not_complete(facts: Facts, others: list[Report]) -> str:
 def reserve(disk_bytes: int) -> int:
     """Faering calls a disk nearly full when it has less room than this."""
     return min(disk_bytes // 4, max(256 * MIB, disk_bytes // 10), 5120 * MIB)
+
+
+def slots_to_release(slots: list[Slot], needed_from: int, free_bytes: int, disk_bytes: int) -> list[str]:
+    """The slots that must not keep their log any longer. PostgreSQL keeps that from the offset `needed_from` in any case."""
+    if free_bytes >= reserve(disk_bytes) * 3 // 2:
+        return []
+    confirming = max((slot for slot in slots if slot.is_active), key=lambda slot: slot.offset, default=None)  # Without it, all commits would wait.
+    return [slot.name for slot in slots if slot.offset < needed_from and slot != confirming]
 
 
 def as_log(fields: dict[str, Any]) -> Log:

@@ -53,13 +53,13 @@ class Session:
         self.options = f"{OPTIONS} -c synchronous_commit={synchronous_commit}" if synchronous_commit else OPTIONS
         self.connection: Any = None
 
-    def row(self, query: str) -> Any:
+    def row(self, query: str, *values: object) -> Any:
         if not self.connection or self.connection.closed:
             self.connection = psycopg2.connect(host=str(RUN), dbname="postgres", application_name=self.name, options=self.options)
             self.connection.autocommit = True
         with self.connection.cursor() as cursor:
-            cursor.execute(query)
-            return cursor.fetchone()
+            cursor.execute(query, values or None)
+            return cursor.fetchone() if cursor.description else None
 
 
 def is_forced() -> bool:
@@ -101,6 +101,11 @@ def look(session: Session) -> Look:
 def commit(session: Session) -> None:
     """Returns when a standby has confirmed a commit that changes no table."""
     session.row(f"SELECT pg_logical_emit_message(true, '{PROBE}', '')")
+
+
+def checkpoint(host: str) -> None:
+    with contextlib.closing(psycopg2.connect(host=host, dbname="postgres", connect_timeout=2, keepalives_idle=3, keepalives_interval=1)) as connection:
+        connection.cursor().execute("CHECKPOINT")
 
 
 class Postmaster:

@@ -8,6 +8,7 @@ from typing import Generic, TypeVar
 
 import aside
 import peers
+import room
 import server
 import store
 import volume
@@ -75,6 +76,7 @@ class Watch:
         self.wrong_password = Sensor(lambda: self.is_primary() and server.refuses_password("127.0.0.1"), PASSWORD_SECONDS)
         self.stuck = Sensor(self.follow)
         self.kept = Sensor(lambda: aside.folders("kept"), 2)
+        Sensor(room.Room(server.Session("room"), self.checkpoint_on_primary).keep)
         Sensor(self.commit)
         Sensor(self.seal)
 
@@ -106,6 +108,10 @@ class Watch:
             return
         server.commit(self.commits)
         self.confirmed += 1
+
+    def checkpoint_on_primary(self) -> None:
+        if leader := self.other_leader():
+            server.checkpoint(leader)
 
     def seal(self) -> None:
         with self.sorting:
