@@ -221,6 +221,9 @@ def test_the_variables_may_have_any_characters_and_guard_both_ports(shop):
     assert "password authentication failed" in inside(standby, "! primary env PGPASSWORD=wrong psql -h db -c '' 2>&1")
     assert " 401 " in inside(standby, r"exec 3<>/dev/tcp/127.0.0.1/8008; printf 'POST /reload HTTP/1.0\r\n\r\n' >&3; head -1 <&3")
     assert "Reload request received" in inside(standby, "patronictl reload postgres --force")
+    assert sql(shop.members()[0], "SELECT DISTINCT usename FROM pg_stat_replication") == "faering_member"
+    assert json.loads(inside(standby, "cat $PATRONICTL_CONFIG_FILE"))["restapi"]["authentication"]["password"] == python(
+        standby, "import settings, store; print(settings.derive(store.secret(), 'patroni'), end='')")
 
 
 def test_a_primary_comes_back_after_a_power_cut_without_a_clone(shop):
@@ -623,33 +626,69 @@ def test_standbys_follow_a_primary_with_higher_limits(shop):
 
 @pytest.mark.full
 @second_cluster
-def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop):
-    host, tree = shop.hosts[0], "3c89e9ec:data/examples/postgres/member"
+@pytest.mark.parametrize("commit", ["3c89e9ec", "c87bdd62"], ids=["0.4.0", "one-password"])
+def test_a_deploy_goes_to_the_example_of_0_4_0_and_back(shop, commit):
+    host, tree = shop.hosts[0], f"{commit}:data/examples/postgres/member"
     for name in subprocess.check_output(["git", "-C", ROOT, "ls-tree", "--name-only", tree], text=True).split():
-        host.write(f"/root/shop/earlier/{name}", subprocess.check_output(["git", "-C", ROOT, "show", f"{tree}/{name}"], text=True), 0o755)
+        host.write(f"/root/shop/{commit}/{name}", subprocess.check_output(["git", "-C", ROOT, "show", f"{tree}/{name}"], text=True), 0o755)
     current = host.read(INCLUDED)
-    for text in (current + "      - ../earlier:/opt/member:ro\n", current):
-        host.write(INCLUDED, text)
-        shop.deploy()
-        shop.wait_for_rows()
-
-
-@pytest.mark.variant
-@second_cluster
-def test_a_deploy_with_a_wrong_password_goes_back(shop):
-    assert "The primary refuses" in shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=other", code=1).stderr
-
-
-@pytest.mark.variant
-@second_cluster
-def test_a_deploy_changes_the_password_and_the_primary_once(shop):
-    timeline = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)"
-    before = int(sql(shop.members()[0], timeline), 16)
-    sql(shop.members()[0], "ALTER ROLE CURRENT_USER PASSWORD 'new'")
-    shop.wait_red()
-    shop.faering("app", "env", "set", "shop", "POSTGRES_PASSWORD=new")
+    host.write(INCLUDED, current + f"      - ../{commit}:/opt/member:ro\n")
     shop.deploy()
-    assert int(sql(shop.members()[0], timeline), 16) == before + 1
+    shop.wait_for_rows()
+    sql(shop.members()[0], "DROP ROLE faering_member")
+    shop.faering("store", "rm", f"{KEYS}/secret")
+    host.write(INCLUDED, current)
+    assert "with the present password first" in shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=other", code=1).stderr
+    shop.deploy()
+
+
+def logs_in(shop, password):
+    host = shop.members()[1]
+    return host.run("docker", "exec", container(host), "primary", "env", f"PGPASSWORD={password}", "psql", "-h", "db", "-c", "").returncode == 0
+
+
+@second_cluster
+def test_a_new_password_survives_a_rewind_and_goes_with_a_rollback(shop):
+    timeline, old = "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)", LOGIN["POSTGRES_PASSWORD"]
+    with without_writer(shop):
+        spread_copy(shop)
+        before = int(sql(shop.members()[0], timeline), 16)
+        shop.deploy("--only", "postgres", "-e", "POSTGRES_PASSWORD=new")
+        assert int(sql(shop.members()[0], timeline), 16) == before + 1
+        assert logs_in(shop, "new") and not logs_in(shop, old)
+        exchange_files(shop, "/root/copy")
+        shop.faering("store", "rm", f"{KEYS}/secret")
+        shop.faering("app", "start", "shop", "postgres")
+        assert logs_in(shop, "new") and not logs_in(shop, old)
+        shop.faering("app", "rollback", "shop", "--yes")
+        assert logs_in(shop, old) and not logs_in(shop, "new")
+
+
+@pytest.mark.variant
+@second_cluster
+def test_a_mistyped_password_is_reported_and_locks_no_member_out(shop):
+    first = shop.members()[0]
+    with shop.says(first, "no longer the user's password"):
+        sql(first, "ALTER ROLE CURRENT_USER PASSWORD 'mistyped'; ALTER ROLE faering_member NOLOGIN PASSWORD 'mistyped'")
+    shop.wait_red()
+    shop.faering("app", "restart", "shop", "postgres")
+    assert logs_in(shop, LOGIN["POSTGRES_PASSWORD"])
+
+
+@pytest.mark.variant
+@second_cluster
+def test_running_members_take_another_secret_over(shop):
+    first, standby, _ = shop.members()
+    started, saved = sql(first, "SELECT pg_postmaster_start_time()"), inside(standby, "cat $PATRONICTL_CONFIG_FILE")
+    shop.faering("store", "set", f"{KEYS}/secret", "from a backup")
+    shop.wait("Patroni has it", lambda: inside(standby, "cat $PATRONICTL_CONFIG_FILE") != saved)
+    shop.wait("the API takes it", lambda: inside(standby, "patronictl reload postgres --force").count("Reload request received") == 3)
+    login = json.loads(saved)["postgresql"]["authentication"]["replication"]
+    shop.wait("the earlier password is refused", lambda: "authentication failed" in inside(
+        standby, "PGPASSWORD={password} psql -h db -U {username} -c '' postgres 2>&1 || true".format(**login)))
+    sql(first, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    shop.wait_for_rows()
+    assert sql(first, "SELECT pg_postmaster_start_time()") == started
 
 
 @pytest.mark.variant

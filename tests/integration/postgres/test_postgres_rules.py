@@ -70,7 +70,7 @@ def test_the_database_is_complete_only_if_it_survives_a_fault():
     for others in (READY[:1], [READY[0], Report("c", False, 2)], [READY[0], Report("c", True, 1)], [READY[0], Report("c", True, 2, True)]):
         assert rules.why_not_complete(PRIMARY, others)
     for change in ({"commit_waits": 5}, {"has_committed": False}, {"is_automatic": False}, {"has_right_password": False}, {"keeps_data": True},
-                   {"unsafe": "fsync=off"}):
+                   {"unsafe": "fsync=off"}, {"has_set_passwords": False}):
         assert rules.why_not_complete(PRIMARY._replace(**change), READY)
 
 
@@ -107,9 +107,8 @@ def test_a_longer_log_on_an_older_timeline_does_not_win():
 
 def test_crash_recovery_does_not_lengthen_the_log_of_a_copy(tmp_path, monkeypatch):
     member = ROOT / "data/examples/postgres/member"
-    monkeypatch.setenv("POSTGRES_PASSWORD", "x")
     monkeypatch.setenv("POSTGRES_SERVICE", "postgres")
-    name = runpy.run_path(str(member / "settings.py"))["patroni"]({})["postgresql"]["bin_name"]["postgres"]
+    name = runpy.run_path(str(member / "settings.py"))["patroni"]("", {})["postgresql"]["bin_name"]["postgres"]
     (tmp_path / name).write_bytes((member / name).read_bytes())
     (tmp_path / "postgres").symlink_to("/bin/echo")
     for option, will_rewind, runs in (("--single", False, False), ("--single", True, True), ("-D", False, True)):

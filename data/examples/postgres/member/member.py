@@ -16,6 +16,7 @@ from collections.abc import Callable
 
 import alone
 import aside
+import logins
 import peers
 import rules
 import server
@@ -28,6 +29,7 @@ from settings import NAME, log
 from watch import Sensor, Watch
 
 TICK_SECONDS = 0.5
+CONFIGURATION = settings.RUN / "patroni.yml"
 SUCCESSOR_SECONDS = 15  # An ended primary stays out for this long, or it would win the lock again.
 CONSENT_SECONDS = 6  # A standby needs wal_receiver_timeout to notice that the old primary has gone.
 
@@ -59,6 +61,7 @@ class Member:
         self.said = self.objection = ""
         self.compared: object = None  # the primary and the own history that were last found to fit
         self.began_with = rules.Log()  # the own history before PostgreSQL started
+        self.secret = ""  # the one that Patroni has
         self.lock_index = 0
         self.leaderless = self.leader_silent = 0.0
         self.rivalry = Sensor(self.find_rivalry)
@@ -77,7 +80,7 @@ class Member:
             objection = wait_for_consent()
             return not objection, objection or "yes"
         if path == "/report":
-            report = rules.Report(NAME, not not_ready, len(self.watch.others.get() or []), bool(self.watch.kept.get()), self.watch.look().unsafe)
+            report = rules.Report(NAME, not not_ready, len(self.watch.others.get() or []), bool(self.watch.kept.get()), self.watch.look().unsafe, True)
             return True, report._asdict()
         reason = {"/ready": not_ready, "/complete": self.not_complete or stale}.get(path, "there is no such check")
         return not reason, reason or "yes"
@@ -136,8 +139,7 @@ class Member:
         """Returns whether Patroni may start. An empty member needs a primary to clone, or the right to create the database."""
         store.release_lock()
         keys = store.read()
-        if keys.leader and server.refuses_password(keys.leader):
-            sys.exit("The primary refuses POSTGRES_USER with POSTGRES_PASSWORD. Change a password in the database first, and then the variable.")
+        logins.check_earlier_primary(keys.leader)
         others = list(peers.positions())
         if not volume.is_empty():
             return self.may_start_on_data(keys, others)
@@ -155,11 +157,24 @@ class Member:
         volume.create()
         return True
 
+    def configure(self, secret: str) -> None:
+        volume.write(CONFIGURATION, json.dumps(settings.patroni(secret, tuning.local()), ensure_ascii=False))
+        self.secret = secret
+
+    def pass_on_secret(self, patroni: subprocess.Popen[bytes]) -> None:
+        keys = self.watch.keys.get()
+        # Before Patroni listens, the signal would kill it.
+        if keys and keys.secret not in ("", self.secret) and server.is_reachable("127.0.0.1", settings.PATRONI_PORT):
+            with contextlib.suppress(OSError):  # The disk may be full.
+                self.configure(keys.secret)
+                patroni.send_signal(signal.SIGHUP)
+
     def wait_until_prepared(self) -> None:
         while True:
             try:
                 if self.prepare():
                     tuning.share()
+                    self.configure(store.secret())
                     return
             except OSError as error:
                 self.say(f'Cannot start yet: {error}. The service needs "store: true", and a majority of the machines.')
@@ -216,6 +231,7 @@ class Member:
         self.compared = None
         while patroni.poll() is None:
             time.sleep(TICK_SECONDS)
+            self.pass_on_secret(patroni)
             facts = self.judge()
             if why := rules.why_end(facts):
                 self.end(why)
@@ -248,7 +264,6 @@ class Member:
                 self.end(why)
 
     def run(self) -> None:
-        configuration = settings.RUN / "patroni.yml"
         Sensor(self.help_takeover)
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
@@ -257,8 +272,8 @@ class Member:
             volume.repair()
             wal.forget_later_histories(settings.DATA)
             self.wait_until_prepared()
-            configuration.write_text(json.dumps(settings.patroni(tuning.local()), ensure_ascii=False), encoding="utf-8")
-            patroni = subprocess.Popen(["patroni", configuration])
+            # libpq would prefer the clients' password to the one that Patroni gives it in a file.
+            patroni = subprocess.Popen(["patroni", CONFIGURATION], env={name: value for name, value in os.environ.items() if name != "PGPASSWORD"})
             try:
                 self.supervise(patroni)
             finally:

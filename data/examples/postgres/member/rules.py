@@ -65,6 +65,7 @@ class Facts(NamedTuple):
     is_intact: bool = True
     is_voter: bool = True
     is_automatic: bool = True
+    has_set_passwords: bool = True  # since it became the primary
     has_right_password: bool = True
     has_store: bool = True
     has_committed: bool = True  # since it became the primary
@@ -94,6 +95,7 @@ class Report(NamedTuple):
     peers: int  # how many others it reaches
     keeps_data: bool = False
     unsafe: str = ""
+    sets_passwords: bool = False  # Members with an earlier version of this example do not.
 
 
 def why_end(facts: Facts) -> str:
@@ -125,6 +127,7 @@ def why_not_ready(facts: Facts) -> str:
         (facts.state == State.UNKNOWN or facts.postmaster_silent >= LATE, "PostgreSQL does not answer"),
         (facts.state == State.WAITING or facts.replay_stuck >= LATE, "it follows no primary"),
         (facts.patroni_silent >= LATE, "Patroni does not report to the store"),
+        (is_primary and not facts.has_set_passwords, "it has not set the passwords yet"),
         (is_primary and (facts.commit_waits >= LATE or not facts.has_committed), "commits wait"),
         (not facts.is_intact or not (is_primary or facts.is_voter), "it has not caught up yet"),
     )
@@ -142,7 +145,7 @@ def why_not_complete(facts: Facts, others: list[Report]) -> str:
         (any(other.peers < MEMBERS - 1 for other in others), "a standby does not reach all members"),
         (not facts.is_automatic, "Patroni is paused, or not in strict quorum mode"),
         (bool(unsafe), f"a member runs with {unsafe}, so confirmed commits could be lost"),
-        (not facts.has_right_password, "POSTGRES_PASSWORD is no longer the user's password, so standbys could not log in again"),
+        (not facts.has_right_password, "POSTGRES_PASSWORD is no longer the user's password, and the next primary sets it again. Deploy with the new one"),
         (bool(keeper), f"{keeper} keeps a folder data.kept.N, which may have commits that the database lacks; see docs/postgres.md"),
     )
     return why_not_ready(facts) or next((reason for holds, reason in reasons if holds), "")

@@ -53,11 +53,14 @@ class Session:
         self.options = f"{OPTIONS} -c synchronous_commit={synchronous_commit}" if synchronous_commit else OPTIONS
         self.connection: Any = None
 
-    def row(self, query: str, *values: object) -> Any:
+    def open(self) -> Any:
         if not self.connection or self.connection.closed:
             self.connection = psycopg2.connect(host=str(RUN), dbname="postgres", application_name=self.name, options=self.options)
             self.connection.autocommit = True
-        with self.connection.cursor() as cursor:
+        return self.connection
+
+    def row(self, query: str, *values: object) -> Any:
+        with self.open().cursor() as cursor:
             cursor.execute(query, values or None)
             return cursor.fetchone() if cursor.description else None
 
@@ -103,11 +106,6 @@ def commit(session: Session) -> None:
     session.row(f"SELECT pg_logical_emit_message(true, '{PROBE}', '')")
 
 
-def checkpoint(host: str) -> None:
-    with contextlib.closing(psycopg2.connect(host=host, dbname="postgres", connect_timeout=2, keepalives_idle=3, keepalives_interval=1)) as connection:
-        connection.cursor().execute("CHECKPOINT")
-
-
 class Postmaster:
     def __init__(self) -> None:
         self.children: set[int] = set()
@@ -129,20 +127,12 @@ class Postmaster:
             return False  # It does not run, which Patroni sees by itself.
 
 
-def is_reachable(host: str) -> bool:
+def is_reachable(host: str, port: int = 5432) -> bool:
     try:
-        socket.create_connection((host, 5432), timeout=1.5).close()
+        socket.create_connection((host, port), timeout=1.5).close()
     except OSError:
         return False
     return True
-
-
-def refuses_password(host: str) -> bool:
-    try:
-        psycopg2.connect(host=host, dbname="postgres", connect_timeout=2).close()
-    except psycopg2.OperationalError as error:
-        return "password authentication failed" in str(error)
-    return False
 
 
 def kill_all() -> None:

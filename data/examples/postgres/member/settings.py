@@ -1,6 +1,6 @@
 """The container's variables and paths, and Patroni's configuration that follows from them."""
 import functools
-import hashlib
+import hmac
 import os
 import re
 import socket
@@ -15,7 +15,9 @@ RUN = Path("/run/postgresql")
 TAKE_OVER = RUN / "take-over"  # The command of that name touches it for as long as it runs.
 PROBE = "faering-probe"  # marks the primary's own commits in the log
 STORE = ("faering-store", 2379)
+PATRONI_PORT = 8008
 MEMBER_PORT = 8009
+ROLE = "faering_member"  # With it the members log in at each other.
 
 NAME = socket.gethostname()  # An instance keeps it for life, and the others can resolve it.
 USER = os.environ.get("POSTGRES_USER") or "postgres"
@@ -62,12 +64,17 @@ def password() -> str:
 
 
 def login() -> dict[str, str]:
-    """Variables for libpq. The password stays out of Patroni's configuration, where "$$" or a line break would break it."""
+    """Variables for libpq."""
     return {"PGUSER": USER, "PGPASSWORD": password()}
 
 
-def patroni(parameters: dict[str, str]) -> dict[str, object]:
-    api_password = hashlib.pbkdf2_hmac("sha256", password().encode(), b"patroni", 4096).hex()
+def derive(secret: str, purpose: str) -> str:
+    """A password that tells nothing of those for other purposes."""
+    return hmac.digest(secret.encode(), purpose.encode(), "sha256").hex()
+
+
+def patroni(secret: str, parameters: dict[str, str]) -> dict[str, object]:
+    member = {"username": ROLE, "password": derive(secret, ROLE)}
     return {
         "scope": service(),
         "name": NAME,
@@ -75,9 +82,9 @@ def patroni(parameters: dict[str, str]) -> dict[str, object]:
         "etcd": {"hosts": [f"{STORE[0]}:{STORE[1]}"], "use_proxies": True},
         "watchdog": {"mode": "off"},
         "restapi": {
-            "listen": "0.0.0.0:8008",
-            "connect_address": f"{NAME}:8008",
-            "authentication": {"username": "patroni", "password": api_password},
+            "listen": f"0.0.0.0:{PATRONI_PORT}",
+            "connect_address": f"{NAME}:{PATRONI_PORT}",
+            "authentication": {"username": "patroni", "password": derive(secret, "patroni")},
         },
         "bootstrap": {"dcs": FIRST_CONFIGURATION},
         "postgresql": {
@@ -89,7 +96,7 @@ def patroni(parameters: dict[str, str]) -> dict[str, object]:
             "pgpass": str(RUN / "pgpass"),
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
-            "authentication": {"superuser": {"username": USER}, "replication": {"username": USER}},
+            "authentication": {"superuser": {"username": USER}, "replication": member, "rewind": member},
             "pg_hba": ["local all all trust", "local replication all trust", "host all all all scram-sha-256", "host replication all all scram-sha-256"],
             # Patroni would create an empty database whenever its keys are missing, so it gets no initdb.
             "bin_name": {"initdb": "false", "pg_basebackup": "clone", "pg_rewind": "rewind", "postgres": "start"},

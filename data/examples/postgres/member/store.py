@@ -1,5 +1,6 @@
 """Patroni's keys in the application's store, and the complaints of standbys beside them. A failure is an OSError."""
 import json
+import secrets
 from typing import Any, NamedTuple
 
 import web
@@ -17,6 +18,7 @@ class Keys(NamedTuple):
     is_paused: bool
     complaints: int  # how many standbys cannot reach this member
     system: int  # identifies the database that the keys are about; 0 if they name none
+    secret: str  # from which the members' own passwords follow; empty if it is missing
 
 
 def call(method: str, key: str, **query: object) -> Any:
@@ -48,7 +50,17 @@ def read() -> Keys:
         is_paused=bool(config.get("pause")),
         complaints=sum(key.startswith("cannot-reach/") and value == NAME for key, value in values.items()),
         system=int(values["initialize"]) if values.get("initialize", "").isdecimal() else 0,
+        secret=values.get("secret", ""),
     )
+
+
+def secret() -> str:
+    """The first member that misses it makes a new one. All others take that over, so nothing depends on an earlier one."""
+    if not call("GET", "/secret").get("value"):
+        replace("/secret", None, secrets.token_hex(32))
+    if text := call("GET", "/secret").get("value"):
+        return str(text)
+    raise OSError('the key "secret" is empty')
 
 
 def complain_of(leader: str) -> None:

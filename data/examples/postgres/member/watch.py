@@ -7,16 +7,17 @@ from collections.abc import Callable
 from typing import Generic, TypeVar
 
 import aside
+import logins
 import peers
 import room
 import server
+import settings
 import store
 import volume
 from rules import Facts, Position, State, shared_offset
 from settings import NAME
 
 T = TypeVar("T")
-PASSWORD_SECONDS = 10
 
 
 class Sensor(Generic[T]):
@@ -68,15 +69,16 @@ class Watch:
         self.confirmed = 0  # commits since this member became the primary
         self.goal: Position | None = None  # A new standby is intact once it has come this far.
         self.followed = 0
+        self.logins = logins.Logins(server.Session("logins"))
         self.reset()
         self.keys = Sensor(store.read)
         self.local = Sensor(self.look_now)
         self.others = Sensor(peers.reports, 2)
         self.silence = Sensor(server.Postmaster().is_silent)
-        self.wrong_password = Sensor(lambda: self.is_primary() and server.refuses_password("127.0.0.1"), PASSWORD_SECONDS)
         self.stuck = Sensor(self.follow)
         self.kept = Sensor(lambda: aside.folders("kept"), 2)
         Sensor(room.Room(server.Session("room"), self.checkpoint_on_primary).keep)
+        Sensor(self.keep_logins, 0.5)
         Sensor(self.commit)
         Sensor(self.seal)
 
@@ -109,9 +111,19 @@ class Watch:
         server.commit(self.commits)
         self.confirmed += 1
 
+    def secret(self) -> str:
+        keys = self.keys.get()
+        return keys.secret if keys and keys.secret else store.secret()
+
+    def keep_logins(self) -> None:
+        own = self.look().position
+        self.logins.keep(own, self.other_leader(), self.secret())
+        if own.state in (State.WAITING, State.STREAMING):
+            self.logins.session.row("SELECT")  # After a promotion, clients whose commits wait may take all connections.
+
     def checkpoint_on_primary(self) -> None:
         if leader := self.other_leader():
-            server.checkpoint(leader)
+            logins.checkpoint(leader, self.secret())
 
     def seal(self) -> None:
         with self.sorting:
@@ -146,7 +158,9 @@ class Watch:
             store.complain_of(leader)
             return False
         primary = peers.position_of(leader)
-        return primary.state == State.PRIMARY and primary.log.offset != look.applied and not server.refuses_password(leader)
+        if primary.state != State.PRIMARY or primary.log.offset == look.applied:
+            return False
+        return not logins.refuses(leader, settings.ROLE, settings.derive(self.secret(), settings.ROLE))
 
     def facts(self) -> Facts:
         keys, look, last_look, held = self.keys.get(), self.look(), self.local.last[1], self.timers.held
@@ -164,7 +178,8 @@ class Watch:
             is_intact=look.position.is_intact,
             is_voter=bool(keys and NAME in keys.voters),
             is_automatic=bool(keys and keys.is_strict and not keys.is_paused),
-            has_right_password=not self.wrong_password.get(),
+            has_set_passwords=self.logins.are_set(look.position),
+            has_right_password=self.logins.has_right_password,
             has_store=bool(keys),
             has_committed=self.confirmed > 0,
             keeps_data=bool(self.kept.get()),
