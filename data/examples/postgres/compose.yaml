@@ -2,7 +2,7 @@
 services:
   postgres:
     build: {context: ., args: [POSTGRES_PACKAGES]}
-    environment: [POSTGRES_USER, POSTGRES_DB, POSTGRES_INITDB_ARGS, POSTGRES_SETTINGS, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD:?}"]
+    environment: [POSTGRES_USER, POSTGRES_DB, POSTGRES_INITDB_ARGS, POSTGRES_SETTINGS, POSTGRES_IMPORT_FROM, "POSTGRES_PASSWORD=${POSTGRES_PASSWORD:?}"]
     scale: 3
     restart: always
     stop_grace_period: 1m

@@ -17,6 +17,7 @@ from collections.abc import Callable
 import alone
 import aside
 import logins
+import origin
 import peers
 import rules
 import server
@@ -141,13 +142,15 @@ class Member:
         keys = store.read()
         logins.check_earlier_primary(keys.leader)
         others = list(peers.positions())
+        has_primary = any(other.state == rules.State.PRIMARY for other in others)
+        origin.check(may_be_stale=not volume.is_empty() and not has_primary)
         if not volume.is_empty():
             return self.may_start_on_data(keys, others)
         if aside.can_take_back():
             return True
         if len(others) >= rules.MEMBERS:
             sys.exit(f"The database has its {rules.MEMBERS} members already. With more, a failover could lose commits.")
-        if any(other.state == rules.State.PRIMARY for other in others):
+        if has_primary:
             return True
         if not rules.may_create(self.watch.look_now().position, others):
             self.say(f'Waiting for a primary, or for {rules.MEMBERS} empty instances of the service "{settings.service()}". Others that answer: {len(others)}.')

@@ -97,7 +97,8 @@ def patroni(secret: str, parameters: dict[str, str]) -> dict[str, object]:
             "use_unix_socket": True,
             "use_unix_socket_repl": True,
             "authentication": {"superuser": {"username": USER}, "replication": member, "rewind": member},
-            "pg_hba": ["local all all trust", "local replication all trust", "host all all all scram-sha-256", "host replication all all scram-sha-256"],
+            # "md5" means SCRAM, except for a role that was imported with an MD5 hash.
+            "pg_hba": ["local all all trust", "local replication all trust", "host all all all md5", "host replication all all scram-sha-256"],
             # Patroni would create an empty database whenever its keys are missing, so it gets no initdb.
             "bin_name": {"initdb": "false", "pg_basebackup": "clone", "pg_rewind": "rewind", "postgres": "start"},
             "remove_data_directory_on_rewind_failure": False,

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import origin
 import tuning
 from settings import DATA, DATABASE, PROGRAMS, USER, VOLUME, log
 
@@ -114,8 +115,10 @@ def create() -> None:
     subprocess.run(["initdb", "--data-checksums", "--auth=trust", "--no-instructions", f"--username={USER}", *options, NEW], check=True)
     tuning.add_to(NEW)
     subprocess.run(["pg_ctl", "start", "--silent", "--pgdata", NEW, "--options=-c listen_addresses="], check=True)
+    if origin.HOST:
+        origin.load(NEW)
     subprocess.run(["psql", "--quiet", "--set=ON_ERROR_STOP=1", f"--set=name={DATABASE}", "postgres"], input=SET_UP, text=True, check=True)
-    for script in sorted(SCRIPTS.glob("[!.]*")):
+    for script in [] if origin.HOST else sorted(SCRIPTS.glob("[!.]*")):
         run_script(script, {**os.environ, "PGDATABASE": DATABASE, "POSTGRES_USER": USER, "POSTGRES_DB": DATABASE})
     subprocess.run(["pg_ctl", "stop", "--silent", "--timeout=3600", "--pgdata", NEW], check=True)
     install_new()
