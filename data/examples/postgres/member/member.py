@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Generator, Iterator
 
 import alone
 import aside
@@ -172,7 +172,7 @@ class Member:
                 self.configure(keys.secret)
                 patroni.send_signal(signal.SIGHUP)
 
-    def wait_until_prepared(self) -> None:
+    def wait_until_prepared(self) -> Iterator[None]:
         while True:
             try:
                 if self.prepare():
@@ -181,7 +181,7 @@ class Member:
                     return
             except OSError as error:
                 self.say(f'Cannot start yet: {error}. The service needs "store: true", and a majority of the machines.')
-            time.sleep(TICK_SECONDS)
+            yield
 
     def judge(self) -> rules.Facts:
         facts, keys = self.watch.facts(), self.watch.keys.get()
@@ -221,24 +221,24 @@ class Member:
         self.not_ready = self.not_complete = why
         self.say(f"PostgreSQL and Patroni were ended, because {why}.")
 
-    def hand_over(self) -> None:
+    def hand_over(self) -> Iterator[None]:
         deadline = time.monotonic() + SUCCESSOR_SECONDS
         while time.monotonic() < deadline and not self.watch.other_leader():
             with contextlib.suppress(OSError):  # The lock also runs out by itself.
                 store.release_lock()
-            time.sleep(TICK_SECONDS)
+            yield
 
-    def supervise(self, patroni: subprocess.Popen[bytes]) -> None:
+    def supervise(self, patroni: subprocess.Popen[bytes]) -> Iterator[None]:
         """Returns when Patroni and PostgreSQL have ended, and should start again."""
         self.watch.reset()
         self.compared = None
         while patroni.poll() is None:
-            time.sleep(TICK_SECONDS)
+            yield
             self.pass_on_secret(patroni)
             facts = self.judge()
             if why := rules.why_end(facts):
                 self.end(why)
-                self.hand_over()
+                yield from self.hand_over()
                 return
             if why := self.why_clone(facts):
                 self.end(why)
@@ -266,7 +266,8 @@ class Member:
             if why := rules.why_end(self.watch.facts()):
                 self.end(why)
 
-    def run(self) -> None:
+    def live(self) -> Generator[None, None, None]:
+        """The main loop. It yields whenever it waits for the next tick, so that tests/sim-postgres can run it, too. Closing it stops Patroni."""
         Sensor(self.help_takeover)
         while True:
             (settings.RUN / ".s.PGSQL.5432.lock").unlink(missing_ok=True)
@@ -274,11 +275,11 @@ class Member:
                 aside.put("a rewind was interrupted")
             volume.repair()
             wal.forget_later_histories(settings.DATA)
-            self.wait_until_prepared()
+            yield from self.wait_until_prepared()
             # libpq would prefer the clients' password to the one that Patroni gives it in a file.
             patroni = subprocess.Popen(["patroni", CONFIGURATION], env={name: value for name, value in os.environ.items() if name != "PGPASSWORD"})
             try:
-                self.supervise(patroni)
+                yield from self.supervise(patroni)
             finally:
                 self.stop(patroni)
 
@@ -320,7 +321,9 @@ def main() -> None:
     tuning.try_out()
     member = Member()
     serve(member.answer)
-    member.run()
+    with contextlib.closing(member.live()) as ticks:
+        for _ in ticks:
+            time.sleep(TICK_SECONDS)
 
 
 if __name__ == "__main__":

@@ -31,12 +31,15 @@ class Sensor(Generic[T]):
     def run(self) -> None:
         while True:
             began = time.monotonic()
-            try:
-                result = self.function()
-                self.last = (time.monotonic(), result)
-            except server.ERRORS:
-                pass  # The last result grows old, and the rules act on that.
+            self.sense()
             time.sleep(max(began + self.every - time.monotonic(), 0))
+
+    def sense(self) -> None:
+        try:
+            result = self.function()
+            self.last = (time.monotonic(), result)
+        except server.ERRORS:
+            pass  # The last result grows old, and the rules act on that.
 
     def get(self) -> T | None:
         at, result = self.last
