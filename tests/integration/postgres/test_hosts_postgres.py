@@ -355,7 +355,8 @@ def test_the_log_of_an_absent_member_goes_when_other_data_needs_the_room(shop):
         sql(second, "CHECKPOINT")
         for host in (second, first):
             assert megabytes(host) > 150
-            host.sh("fallocate -l $(($(df -m --output=avail /var | tail -1) - 900))M /var/tmp/other-data")
+            size, free = map(int, host.ok("df", "--block-size=1", "--output=size,avail", "/var/tmp").split()[-2:])
+            host.ok("fallocate", f"--length={free - size // 8}", "/var/tmp/other-data")
             try:
                 shop.wait(f"{host.name} gives the log up", lambda host=host: megabytes(host) < 80)
             finally:

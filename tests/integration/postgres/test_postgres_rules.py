@@ -139,6 +139,12 @@ def test_timelines_with_the_same_number_never_run_side_by_side():
     assert not rules.why_stay_down(lone, [waiting(9), Position("c", State.NEW)])
 
 
+def test_one_of_two_members_runs_that_failed_just_after_their_promotions():
+    first, second = (waiting(0, fork)._replace(state=State.UNKNOWN) for fork in (SURE, OTHER_SURE))
+    assert rules.why_stay_down(first, [second, waiting(4)]) and not rules.why_stay_down(second, [first, waiting(4)])
+    assert rules.why_stay_down(second, [first, waiting(4, intact=False)])
+
+
 @pytest.mark.parametrize("old, probes, current, is_kept", [
     (log(4), 0, log(9, UNSURE), False),
     (log(5), 1, log(9, SURE), False),

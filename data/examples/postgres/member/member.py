@@ -157,7 +157,7 @@ class Member:
             return False
         log("No member has data, so this one creates a new database.")
         store.forget_database()
-        volume.create()
+        volume.create(settings.derive(store.secret(), settings.ROLE))
         return True
 
     def configure(self, secret: str) -> None:

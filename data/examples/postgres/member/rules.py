@@ -227,15 +227,24 @@ def have_parted(one: Position, other: Position) -> bool:
     return is_astray(one.log, other.log) and is_astray(other.log, one.log)
 
 
+def outranks(own: Position, rival: Position, third: Position) -> bool:
+    """Whether this member runs, of two whose histories have parted."""
+    if have_parted(third, own) or have_parted(third, rival):
+        return not have_parted(third, own)
+    # Both were promoted, and failed before the third followed. Either has all confirmed commits if it is intact and the third is its witness.
+    ranks = [(one.is_intact, [(fork.is_sure, fork) for fork in own_forks(one.log, other.log)]) for one, other in ((own, rival), (rival, own))]
+    return own.is_intact and third.is_intact and ranks[0] > ranks[1]
+
+
 def why_stay_down(own: Position, others: list[Position]) -> str:
     """PostgreSQL cannot tell two timelines with the same number apart, and a standby would overwrite its own log with the other's.
 
-    So of members whose histories have parted, only the one that a person has chosen runs, or else the two that agree.
+    So of members whose histories have parted, only the one that a person has chosen runs, or else the one that the third supports.
     """
     if chosen := next((other for other in others if other.is_forced and is_astray(own.log, other.log)), None):
         return f"{chosen.name} takes over with another history"
     for rival in (other for other in others if have_parted(own, other)):
-        if not own.is_forced and not any(have_parted(third, rival) and not have_parted(third, own) for third in others):
+        if not own.is_forced and not any(outranks(own, rival, third) for third in others if third is not rival):
             return UNDECIDED.format(rival.name)
         if own.state == State.UNKNOWN and rival.state != State.UNKNOWN:
             return f"{rival.name} must stop first"

@@ -88,7 +88,7 @@ def look(session: Session) -> Look:
         is_outgrown = is_paused and any(int(session.row(f"SHOW {name}")[0]) < least for name, least in tuning.primary_limits().items())
         log = wal.read(DATA, int(max(applied, received or 0) if is_standby else applied))
     except ERRORS:
-        return Look(Position(NAME, State.UNKNOWN, log=read_history(), is_forced=is_forced()))
+        return Look(Position(NAME, State.UNKNOWN, volume.is_intact(), read_history(), is_forced=is_forced()))
     if not is_standby:
         state = State.PRIMARY
     elif source:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import origin
 import tuning
-from settings import DATA, DATABASE, PROGRAMS, USER, VOLUME, log
+from settings import DATA, DATABASE, PROGRAMS, ROLE, USER, VOLUME, log
 
 NEW = VOLUME / "data.new"  # a database that is being created, cloned or deleted
 ANCHOR = VOLUME / "anchor"
@@ -17,6 +17,8 @@ SCRIPTS = Path("/docker-entrypoint-initdb.d")
 SET_UP = r"""
 \getenv password PGPASSWORD
 ALTER ROLE CURRENT_USER PASSWORD :'password';
+\getenv member MEMBER_PASSWORD
+SELECT format('CREATE ROLE %I SUPERUSER LOGIN PASSWORD %L', :'role', :'member') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'role') \gexec
 SELECT format('CREATE DATABASE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'name') \gexec
 """
 
@@ -107,7 +109,7 @@ def run_script(script: Path, environment: dict[str, str]) -> None:
         raise SystemExit(f"{script} has failed, so no database was created.")
 
 
-def create() -> None:
+def create(member_password: str) -> None:
     """Creates the database. Nobody else can connect to it before it is complete."""
     remove(NEW)
     # After a takeover, commits wait until the standby has fetched the current segment of the log from its start. So segments are small.
@@ -117,7 +119,8 @@ def create() -> None:
     subprocess.run(["pg_ctl", "start", "--silent", "--pgdata", NEW, "--options=-c listen_addresses="], check=True)
     if origin.HOST:
         origin.load(NEW)
-    subprocess.run(["psql", "--quiet", "--set=ON_ERROR_STOP=1", f"--set=name={DATABASE}", "postgres"], input=SET_UP, text=True, check=True)
+    subprocess.run(["psql", "--quiet", "--set=ON_ERROR_STOP=1", f"--set=name={DATABASE}", f"--set=role={ROLE}", "postgres"], input=SET_UP, text=True,
+                   env={**os.environ, "MEMBER_PASSWORD": member_password}, check=True)
     for script in [] if origin.HOST else sorted(SCRIPTS.glob("[!.]*")):
         run_script(script, {**os.environ, "PGDATABASE": DATABASE, "POSTGRES_USER": USER, "POSTGRES_DB": DATABASE})
     subprocess.run(["pg_ctl", "stop", "--silent", "--timeout=3600", "--pgdata", NEW], check=True)

@@ -169,7 +169,9 @@ class Watch:
         keys, look, last_look, held = self.keys.get(), self.look(), self.local.last[1], self.timers.held
         was_primary = bool(last_look and last_look.position.state == State.PRIMARY)
         self.timers.tick()
-        # The lock also runs out while the container stands still, so its age is real time.
+        # The lock also runs out while the container stands still, so its age is real time. A late renewal does not help: another member may
+        # have been the primary meanwhile, of which lost or restored keys show nothing.
+        lock_unrenewed = time.monotonic() - self.lock_renewed if was_primary else 0
         if keys and keys.leader == NAME and keys.lock_index != self.lock_index:
             self.lock_index, self.lock_renewed = keys.lock_index, time.monotonic()
         elif not was_primary:
@@ -191,7 +193,7 @@ class Watch:
             complaints=keys.complaints if keys else 0,
             postmaster_silent=held("postmaster", self.silence.get()),
             patroni_silent=held("patroni", keys, keys.member_index if keys else 0),
-            lock_unrenewed=time.monotonic() - self.lock_renewed,
+            lock_unrenewed=lock_unrenewed,
             commit_waits=held("commit", was_primary, self.confirmed),
             flush_stuck=held("flush", look.waits_for_disk, look.applied),
             replay_stuck=held("replay", self.stuck.get(), look.applied),
