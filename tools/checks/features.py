@@ -44,8 +44,8 @@ FEATURES = (
             end_to_end="hosts_docs_push"),
     Feature("data", "data fleet/copy fleet/disk fleet/recovery fleet/volume", "offsite volume", "",
             end_to_end="docs_moving_data docs_recovery hosts_docs_volumes machines_offsite_reading"),
-    Feature("postgres", "fleet/keys", "", "data/examples/postgres data/examples/postgres.edition",
-            end_to_end="postgres_log postgres_rules hosts_applications_keys"),
+    Feature("postgres", "fleet/keys", "", "data/examples/postgres data/examples/postgres.edition tests/sim-postgres",
+            end_to_end="postgres_log postgres_rules postgres_settings postgres_simulation hosts_applications_keys"),
     Feature("monitoring", "monitoring fleet/event", "dashboard events notify status", "data/dashboard data/grafana data/prometheus",
             end_to_end="hosts_status machines_dashboard machines_notify"),
     Feature("manual", "", "*", "docs README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md mkdocs.yml demo data/examples/demo data/examples/shop "
