@@ -19,7 +19,7 @@ PSQL = ["psql", "--no-psqlrc", "--quiet", "--no-password", "--set=ON_ERROR_STOP=
 
 def ask(query: str) -> str:
     deadline = time.monotonic() + WAIT_SECONDS
-    while subprocess.call(["pg_isready", "--quiet", f"--host={HOST}"]) != 0 and time.monotonic() < deadline:
+    while subprocess.call(["pg_isready", "--quiet", f"--host={HOST}"]) != 0 and exists() and time.monotonic() < deadline:
         time.sleep(1)  # The same deploy starts it.
     done = subprocess.run([*PSQL, f"--host={HOST}", "-Atc", query], capture_output=True, text=True, check=False)
     if done.returncode != 0:
