@@ -20,7 +20,7 @@ MUTANTS = {
     "parted-members-never-run": (28, "rules", "return own.is_intact and third.is_intact and ranks[0] > ranks[1]", "return False"),
     "the-third-supports-nobody": (46, "rules", "return not have_parted(third, own)", "return False"),
     "a-primary-outlives-its-lock": (21, "rules", "if facts.lock_unrenewed >= LOCK_AT_RISK:", "if False:"),
-    "a-late-renewal-counts": (39, "watch", "lock_unrenewed=lock_unrenewed,", "lock_unrenewed=time.monotonic() - self.lock_renewed,"),
+    "a-late-renewal-counts": (39, "watch", " and time.monotonic() - self.lock_renewed < LOCK_AT_RISK:", ":"),
     "foreign-keys-stay": (2, "member", "store.forget_system(keys.system)", "pass"),
     "created-beside-data": (29, "rules", "one.state == State.NEW and own.name", "own.name"),
     "created-without-the-third": (22, "rules", "return len(others) == MEMBERS - 1 and all(", "return all("),

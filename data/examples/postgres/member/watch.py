@@ -14,7 +14,7 @@ import server
 import settings
 import store
 import volume
-from rules import Facts, Position, State, shared_offset
+from rules import LOCK_AT_RISK, Facts, Position, State, shared_offset
 from settings import NAME
 
 T = TypeVar("T")
@@ -74,7 +74,7 @@ class Watch:
         self.followed = 0
         self.logins = logins.Logins(server.Session("logins"))
         self.reset()
-        self.keys = Sensor(store.read)
+        self.keys = Sensor(self.read_keys)
         self.local = Sensor(self.look_now)
         self.others = Sensor(peers.reports, 2)
         self.silence = Sensor(server.Postmaster().is_silent)
@@ -88,6 +88,13 @@ class Watch:
     def reset(self) -> None:
         self.timers = Timers()
         self.lock_index, self.lock_renewed = 0, time.monotonic()
+
+    def read_keys(self) -> store.Keys:
+        keys = store.read()
+        # A late renewal does not count. Another member may have been the primary meanwhile, of which lost or restored keys show nothing.
+        if keys.leader == NAME and keys.lock_index != self.lock_index and time.monotonic() - self.lock_renewed < LOCK_AT_RISK:
+            self.lock_index, self.lock_renewed = keys.lock_index, time.monotonic()
+        return keys
 
     def look_now(self) -> server.Look:
         if not self.looking.acquire(timeout=2):
@@ -169,12 +176,7 @@ class Watch:
         keys, look, last_look, held = self.keys.get(), self.look(), self.local.last[1], self.timers.held
         was_primary = bool(last_look and last_look.position.state == State.PRIMARY)
         self.timers.tick()
-        # The lock also runs out while the container stands still, so its age is real time. A late renewal does not help: another member may
-        # have been the primary meanwhile, of which lost or restored keys show nothing.
-        lock_unrenewed = time.monotonic() - self.lock_renewed if was_primary else 0
-        if keys and keys.leader == NAME and keys.lock_index != self.lock_index:
-            self.lock_index, self.lock_renewed = keys.lock_index, time.monotonic()
-        elif not was_primary:
+        if not was_primary:
             self.lock_renewed = time.monotonic()
 
         return Facts(
@@ -193,7 +195,7 @@ class Watch:
             complaints=keys.complaints if keys else 0,
             postmaster_silent=held("postmaster", self.silence.get()),
             patroni_silent=held("patroni", keys, keys.member_index if keys else 0),
-            lock_unrenewed=lock_unrenewed,
+            lock_unrenewed=time.monotonic() - self.lock_renewed,  # The lock also runs out while the container stands still.
             commit_waits=held("commit", was_primary, self.confirmed),
             flush_stuck=held("flush", look.waits_for_disk, look.applied),
             replay_stuck=held("replay", self.stuck.get(), look.applied),
