@@ -3,7 +3,7 @@ MUTANTS = {
     # Elections
     "promoted-without-consent": (7, "member", "        if not objection:\n            wal", "        if True:\n            wal"),
     "a-streaming-witness": (18, "rules", "or one.source in standbys]", "or one.source]"),
-    "a-witness-that-has-not-read-its-log": (3, "rules", "in (State.WAITING, State.NEW, State.EMPTY)", "in (State.WAITING, State.NEW, State.EMPTY, State.UNKNOWN)"),
+    "a-witness-that-has-not-read-its-log": (3, "rules", "State.WAITING, State.NEW,", "State.WAITING, State.UNKNOWN, State.NEW,"),
     "old-data-is-overlooked": (21, "rules", " and not one.has_old_data)", ")"),
     "a-copy-is-sure": (19, "rules", "return own.is_intact and any(", "return any("),
     "a-copy-is-a-witness": (29, "rules", " and other.is_intact and covers(", " and covers("),
@@ -42,5 +42,5 @@ MUTANTS = {
     "rewound-unseen": (3, "aside", "if why := rules.why_keep(remains, current):", 'if why := "":'),
     "an-unsure-promotion-has-lost-nothing": (3, "rules", "all(fork.is_sure for fork in forks)", "True"),
     "another-database-has-lost-nothing": (5, "rules", "has_lost_nothing = remains", "has_lost_nothing = remains.log.system != current.system or remains"),
-    "all-old-data-is-kept": (4, "rules", "if shared_offset(remains.log, current) == remains.log.offset:\n        return \"\"", "if True:\n        return \"kept\""),
+    "all-old-data-is-kept": (4, "rules", "if remains.probes and remains.probes > 1:", "if True:"),
 }

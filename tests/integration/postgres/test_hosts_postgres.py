@@ -524,7 +524,8 @@ def test_a_drill_passes_only_if_the_copy_can_be_read(shop, harm, why):
         host.ok("docker", "run", "--detach", "--name=drilled", "--network=none", "--volume=/root/drilled:/var/lib/postgresql", "--env=FAERING_DRILL=1",
                 f"--env=POSTGRES_USER={LOGIN['POSTGRES_USER']}", IMAGE)
         verdict = "exited 1 " if why else "running 0 healthy"
-        shop.wait(verdict, lambda: verdict in host.ok("docker", "inspect", "--format={{.State.Status}} {{.State.ExitCode}} {{.State.Health.Status}}", "drilled"))
+        state = "--format={{.State.Status}} {{.State.ExitCode}} {{.State.Health.Status}}"
+        shop.wait(verdict, lambda: verdict in host.ok("docker", "inspect", state, "drilled"))
         assert (why or "All tables of the copy can be read") in host.sh("docker logs drilled 2>&1")
     finally:
         host.sh("docker rm --force drilled; rm -r /root/drilled")
@@ -538,7 +539,8 @@ def exchange_files(shop, source):
     volumes = {host: volume_of(host)["Source"] for host in shop.hosts}
     shop.faering("app", "stop", "shop", "postgres")
     for host, data in volumes.items():
-        host.sh(f"cp -a {data} /root/next; find {data} -mindepth 1 -delete; cp -a {source}/. {data}; rm -rf {source} /root/replaced; mv /root/next /root/replaced")
+        host.sh(f"cp -a {data} /root/next; find {data} -mindepth 1 -delete; cp -a {source}/. {data}")
+        host.sh(f"rm -rf {source} /root/replaced; mv /root/next /root/replaced")
     return {host: host.ok("stat", "-c", "%i.%W", f"{data}/data") for host, data in volumes.items()}
 
 

@@ -20,16 +20,17 @@ CHECK_SECONDS = 10
 REFUSALS = ("password authentication failed", "is not permitted to log in")
 
 
-def connect(host: str, user: str, password: str, **options: str) -> Any:
-    return psycopg2.connect(host=host, dbname="postgres", user=user, password=password, connect_timeout=2, keepalives_idle=3, keepalives_interval=1, **options)
+def connect(host: str, user: str, password: str, replication: str = "false") -> Any:
+    return psycopg2.connect(host=host, dbname="postgres", user=user, password=password, replication=replication,
+                            connect_timeout=2, keepalives_idle=3, keepalives_interval=1)
 
 
 def refuses(host: str, user: str, password: str) -> bool:
     """Raises an error if that cannot be found out. A connection for replication also works when clients have taken all others."""
     failure: Exception = OSError()
-    for options in ({}, {"replication": "true"}):
+    for replication in ("false", "true"):
         try:
-            connect(host, user, password, **options).close()
+            connect(host, user, password, replication).close()
             return False
         except psycopg2.OperationalError as error:
             if any(text in str(error) for text in REFUSALS):
