@@ -313,9 +313,10 @@ class Machine:
         if not server:
             raise OSError("PostgreSQL does not run")
         if self.world.now < server.ready_at:
-            return True, 1, None, None, False, False, None, False, None  # It has not read its own log yet.
+            return True, 1, None, None, False, False, None, False, None, None  # It has not read its own log yet.
         upstream = server.upstream.name if server.upstream else ""
-        return not server.is_primary, len(server.data.log), None, server.source and upstream, not (server.is_primary or server.source), False, None, False, None
+        waits = not server.is_primary and not server.source
+        return not server.is_primary, len(server.data.log), None, server.source and upstream, waits, False, None, False, None, upstream
 
     def probe(self, _session):
         """The real call blocks until the commit is confirmed, and this one fails until then."""

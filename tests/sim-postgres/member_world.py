@@ -161,7 +161,7 @@ class World:
         self.say("The faults end.")
         self.cuts, self.flakiness = {}, 0
         for machine in self.machines.values():
-            machine.fuse, machine.off_until, machine.frozen_until = None, 0, 0
+            machine.fuse, machine.off_until, machine.frozen_until, machine.speed = None, 0, 0, 0.9
         kept = len(self.folders("data.kept."))
         if not self.run(HEAL_SECONDS, self.is_complete):
             choices = [machine for machine in self.machines.values() if "data" in machine.volume]
@@ -243,6 +243,18 @@ class World:
             machine.say(f"It is cut off from {name} for {seconds} s.")
             self.cuts[machine.name, name] = self.cuts[name, machine.name] = self.now + seconds
 
+    def early_successor(self):
+        """The lock goes while the primary still runs, and one standby does not hear of that."""
+        if not (primary := self.primary()):
+            return
+        near, far = self.chance.sample(primary.others(), 2)
+        for one, other, seconds in ((primary.name, "store", 25), (near.name, "store", 25), (primary.name, far.name, 25),
+                                    (primary.name, near.name, self.chance.choice((0, 8, 9)))):
+            self.say(f"{one}: It is cut off from {other} for {seconds} s.")
+            self.cuts[one, other] = self.cuts[other, one] = self.now + seconds
+        self.harm_keys()
+        self.run(12)
+
     def harm_keys(self):
         """Keys are deleted at any time. A restore takes longer than a lock lasts."""
         if self.now < self.keys_harmed + KEY_FAULT_SECONDS:
@@ -289,6 +301,8 @@ class World:
         for machine in volumes:
             machine.say("The volume is emptied.")
         self.replace_volumes(volumes)
+        if len(volumes) == len(NAMES) and self.run(60, self.is_complete):
+            self.rewind_some()
 
     def loss_of_the_primary_in_a_clone(self):
         def is_cloning():
@@ -350,7 +364,7 @@ class World:
         """Each seed has only some kinds of faults, so that these meet each other often."""
         kinds = [self.power_cut, self.shutdown, self.crash, self.freeze, self.power_cut_in_a_write, self.partition, self.harm_keys, self.drop_slots,
                  self.empty_volumes, self.rewind_some, self.rewind_all, self.undo_rewind, self.take_over, self.power_cuts_after_promotions, self.late_waking,
-                 self.loss_of_the_primary_in_a_clone]
+                 self.loss_of_the_primary_in_a_clone, self.early_successor]
         kinds = [self.chance.choice((self.power_cut, self.partition)), *self.chance.sample(kinds, self.chance.randint(2, 6))]
         self.run(self.chance.choice((5, 60, 60, 60)), self.is_complete)
         for _ in range(FAULTS):

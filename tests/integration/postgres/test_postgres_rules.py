@@ -90,6 +90,8 @@ def test_a_promotion_needs_the_word_of_a_member_that_has_left_the_old_primary():
     assert rules.why_not_promote(waiting(5), [])
     for state in (State.STREAMING, State.UNKNOWN, State.PRIMARY):
         assert rules.why_not_promote(waiting(5), [waiting(4)._replace(state=state)])
+    assert rules.why_not_promote(waiting(5), [waiting(5)._replace(name="b", upstream="old")])
+    assert not rules.why_not_promote(waiting(5), [waiting(5)._replace(name="b", upstream="x")])
 
 
 def test_streaming_from_a_member_that_is_no_primary_holds_no_promotion_back():

@@ -45,7 +45,7 @@ def as_answer(position: rules.Position) -> dict[str, Any]:
 
 def as_position(answer: Any) -> rules.Position:
     return rules.Position(answer["name"], rules.State(answer["state"]), answer["is_intact"], rules.as_log(answer), answer["source"],
-                          answer.get("has_old_data", False), answer.get("is_forced", False))
+                          answer.get("has_old_data", False), answer.get("is_forced", False), answer.get("upstream", ""))
 
 
 def position_of(host: str) -> rules.Position:

@@ -56,6 +56,7 @@ class Position(NamedTuple):
     source: str = ""  # the member from which it streams
     has_old_data: bool = False  # It is empty, but can go back to the data that it has set aside.
     is_forced: bool = False  # A person has chosen it with "take-over".
+    upstream: str = ""  # the member from which it would stream if it reached that
 
 
 class Facts(NamedTuple):
@@ -270,7 +271,9 @@ def settled(members: list[Position]) -> list[Position]:
 def is_sure(own: Position, others: list[Position]) -> bool:
     """Each confirmed commit is on two of the three members, so any two intact ones have them all."""
     witnesses = settled([own, *others])
-    return own.is_intact and any(other in witnesses and other.is_intact and covers(own.log, other.log) for other in others)
+    # If the lock was deleted, the old primary may still run. A witness that tries to reach it could yet confirm its commits.
+    harmless = ("", *(one.name for one in witnesses))
+    return own.is_intact and any(other in witnesses and other.upstream in harmless and other.is_intact and covers(own.log, other.log) for other in others)
 
 
 def why_not_promote(own: Position, others: list[Position]) -> str:
