@@ -6,5 +6,12 @@ services:
     scale: 3
     restart: always
     stop_grace_period: 1m
-    x-faering: {apart: true, store: true, recover_after: never,
-                roles: {db: "http://localhost:8008/primary", db-complete: "http://localhost:8009/complete"}}
+    x-faering:
+      apart: true
+      same_data: true
+      store: true
+      roles:
+        db: http://localhost:8008/primary
+        db-complete: {check: "http://localhost:8009/complete", status_only: true}
+    volumes:
+      - /var/lib/postgresql

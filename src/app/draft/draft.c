@@ -77,11 +77,13 @@ static int read_needs(Drafting *service, Error *error) {
                 if (other->kind == SERVICE_SCHEDULED)
                         return compose_refuse(service->project, all, name, error,
                                               "%s runs on a schedule, so %s cannot wait for it", name, service->name);
-                if (is_optional &&
-                    (app_list_add(json_object_get(service->unit, "optional"), name) < 0 ||
-                     compose_warn(service->project, how, "required",
-                                  "%s waits for %s all the same, since that is deployed, unless its machine is away",
-                                  service->name, name) < 0))
+                if (is_optional && app_list_add(json_object_get(service->unit, "optional"), name) < 0)
+                        return -ENOMEM;
+                /* With the same data on several machines, the key is there for just that case. */
+                if (is_optional && !other->has_same_data &&
+                    compose_warn(service->project, how, "required",
+                                 "%s waits for %s all the same, since that is deployed, unless its machine is away",
+                                 service->name, name) < 0)
                         return -ENOMEM;
                 /* A job that has finished is not started again, so others can wait only for its end. */
                 if (service_add_need(service->record, name, other->kind == SERVICE_JOB ? NEED_DONE : condition_of(how),

@@ -32,7 +32,7 @@ static int check_service(const ComposeProject *project, const json_t *own, const
         if (service->volumes.length == 0)
                 return compose_refuse(project, own, "same_data", error,
                                       "%s has same_data, but no data. Give it a volume without a name, such as "
-                                      "\"volumes: [/data]\"",
+                                      "\"volumes: [/data]\", also if its image has a VOLUME line",
                                       service->name);
         if (find_common_volume(service))
                 return compose_refuse(project, own, "same_data", error,

@@ -249,7 +249,8 @@ static void describe_empty(const App *app, const Service *service, json_t *volum
 
 void app_describe_new_instances(const App *app, const AppPlan *plan) {
         version_foreach (plan->version, service)
-                describe_empty(app, service, plan->volumes);
+                if (!service->has_same_data)
+                        describe_empty(app, service, plan->volumes);
 }
 
 void app_print_remarks(App *app, const AppPlan *plan) {

@@ -1,6 +1,5 @@
-"""`faering deploy --print` reads each Compose file of the manual, and has no warning that the page does not explain. Nothing is started here."""
+"""`faering deploy --print` reads each Compose file of the manual, and has no warning. Nothing is started here."""
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -10,16 +9,16 @@ from pages import MANUAL, Block, all_blocks
 from stores import BUILD, ROOT
 
 EXAMPLES = [(path.stem, block) for path in MANUAL for block in all_blocks(path.stem) if block.is_compose()]
-EXPLAINED = "web waits for postgres all the same"  # docs/postgres.md says why its example has "required: false"
 
 
 def make_project(folder: Path, text: str) -> None:
     """With the files and variables that the example takes for granted."""
-    shutil.copytree(ROOT / "data/examples/postgres", folder / "postgres")
+    (folder / "init").mkdir(parents=True)
+    (folder / "init/tables.sql").touch()
     (folder / "Dockerfile").write_text("FROM busybox\n")
     for name in re.findall(r"file: ([\w./-]+)", text):
         (folder / name).write_text("NAME=value\n")
-    variables = set(re.findall(r"(?:\$\{|environment: \[?)(?!FAERING_)([A-Z_]+)", text))
+    variables = {"POSTGRES_PASSWORD"} | set(re.findall(r"(?:\$\{|environment: \[?)(?!FAERING_)([A-Z_]+)", text))
     (folder / ".env").write_text("".join(f"{name}=value\n" for name in variables))
     (folder / "compose.yaml").write_text(text)
 
@@ -29,7 +28,7 @@ def test_example(block: Block, tmp_path: Path) -> None:
     make_project(tmp_path / "shop", "\n".join(block.lines) + "\n")
     done = subprocess.run([BUILD / "src/cli/faering", "deploy", "--print"], cwd=tmp_path / "shop", capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert [line for line in done.stderr.splitlines() if EXPLAINED not in line] == []
+    assert done.stderr == ""
     assert "[X-Fleet]" in done.stdout
 
 

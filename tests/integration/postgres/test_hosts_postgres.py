@@ -1,6 +1,7 @@
 """data/examples/postgres on three hosts whose disks forget what was not synced. A client writes all the time, and no test may lose a row of it."""
 import contextlib
 import json
+import re
 import subprocess
 import sys
 
@@ -94,7 +95,7 @@ class Shop:
         self.wait_for_rows()
 
     def wait_red(self):
-        self.wait("the status names db-complete", lambda: (done := self.status()).returncode != 0 and "db-complete" in done.stdout)
+        self.wait("the status names the database", lambda: (done := self.status()).returncode != 0 and re.search("db-complete|postgres", done.stdout))
 
     def wait_whole(self):
         def is_whole():
@@ -139,6 +140,17 @@ def get_ahead(host):
 
 def volume_of(host):
     return next(mount for mount in json.loads(host.ok("docker", "inspect", container(host)))[0]["Mounts"] if mount["Type"] == "volume")
+
+
+def copy_files(host, target):
+    """Does what a copy does."""
+    name, data = container(host), volume_of(host)["Source"]
+    host.sh(f"docker pause {name}; cp -a {data} {target}; docker unpause {name}")
+
+
+def put_files(host, source, data):
+    """Does to one member what a rewind does to all, and uses the source up."""
+    host.sh(f"find {data} -mindepth 1 -delete; cp -a {source}/. {data}; rm -r {source}")
 
 
 @contextlib.contextmanager
@@ -189,7 +201,7 @@ def deployed(tmp_path_factory):
         write_project(hosts[0], "/root/shop", PROJECT)
         hosts[0].write("/root/shop/writer.py", WRITER)
         hosts[0].write("/root/shop/init/rows.sql", "\\connect postgres\nCREATE TABLE rows (id text)")
-        hosts[0].write(INCLUDED, hosts[0].read(INCLUDED) + "    volumes:\n      - ../init:/docker-entrypoint-initdb.d:ro\n")
+        hosts[0].write(INCLUDED, hosts[0].read(INCLUDED) + "      - ../init:/docker-entrypoint-initdb.d:ro\n")
         made = Shop(hosts, disks, confirmed)
         made.faering("app", "env", "set", "shop", *(f"{name}={value}" for name, value in LOGIN.items()))
         made.deploy()
@@ -389,30 +401,27 @@ def test_a_member_that_is_behind_and_an_empty_one_wait_for_the_third(shop, keys)
         assert not primary(shop.hosts)
 
 
-def test_a_primary_that_is_rewound_to_a_copy_does_not_take_the_others_back(shop):
+def test_a_primary_that_alone_is_back_at_a_copy_does_not_take_the_others_back(shop):
     first, *standbys = shop.members()
-    volume = volume_of(first)["Name"]
-    shop.faering("volume", "copy", volume)
+    data = volume_of(first)["Source"]
+    copy_files(first, "/root/copy")
     python(first, "import store; store.call('PUT', '/failover', value='{}')")  # as Patroni leaves it after a switchover
     shop.wait_for_rows()
-    with stopped(*standbys):
-        rewind = subprocess.Popen(first.command("faering", "volume", "rewind", volume, "--to", "latest", "--yes"))
-        with shop.says(first, "does not become the primary"):
-            pass
-    assert rewind.wait(SECONDS) == 0
+    with stopped(*standbys), shop.says(first, "does not become the primary"), stopped(first):
+        put_files(first, "/root/copy", data)
 
 
 def test_two_copies_do_not_win_against_the_intact_member(shop):
     first, second, third = shop.members()
-    volumes = [volume_of(host)["Name"] for host in (first, second)]
+    volumes = {host: volume_of(host)["Source"] for host in (first, second)}
     sql(first, "SELECT pg_switch_wal()")  # Crash recovery would take the copy to the next segment, which the others do not reach.
-    for volume in volumes:
-        shop.faering("volume", "copy", volume)
+    for host in volumes:
+        copy_files(host, "/root/copy")
     shop.wait_for_rows()
     with without_writer(shop):
         shop.faering("app", "stop", "shop", "postgres")
-        for volume in volumes:
-            shop.faering("volume", "rewind", volume, "--to", "latest", "--yes")
+        for host, data in volumes.items():
+            put_files(host, "/root/copy", data)
         shop.faering("app", "start", "shop", "postgres")
     assert shop.members()[0] is third
 
@@ -484,8 +493,8 @@ def test_two_timelines_with_the_same_number_wait_and_stay_whole(shop):
 
 @second_cluster
 def test_a_dropped_table_comes_back_from_a_copy_beside_the_live_database(shop):
-    first, standby, _ = shop.members()
-    started, volume = sql(first, "SELECT pg_postmaster_start_time()"), volume_of(standby)["Name"]
+    first = shop.members()[0]
+    started, volume = sql(first, "SELECT pg_postmaster_start_time()"), "shop.postgres"
     inside(first, "primary psql -c 'CREATE TABLE prices AS SELECT generate_series(1, 1000) AS id'")
     shop.wait_for_rows()
     shop.faering("volume", "copy", volume)
@@ -503,10 +512,24 @@ def test_a_dropped_table_comes_back_from_a_copy_beside_the_live_database(shop):
     assert all(host.ok("docker", "volume", "ls", "--quiet").count(".postgres.") == 1 for host in shop.hosts)
 
 
-def copy_files(host, target):
-    """Does what a copy does."""
-    name, data = container(host), volume_of(host)["Source"]
-    host.sh(f"docker pause {name}; cp -a {data} {target}; docker unpause {name}")
+@second_cluster
+def test_a_copy_spares_the_primary_and_is_drilled_and_rewound_to_as_printed(shop):
+    def has_table():
+        return {try_sql(host, "SELECT to_regclass('wishes') IS NOT NULL").stdout.strip() for host in shop.hosts}
+
+    first = shop.members()[0]
+    sql(first, "CREATE TABLE wishes ()")
+    with without_writer(shop):
+        shop.faering("volume", "copy", "shop.postgres")
+        copies = json.loads(shop.faering("volume", "copies", "shop.postgres", "-o", "json").stdout)
+        assert volume_of(first)["Name"] not in {copy["source"] for copy in copies}
+        assert "has passed" in shop.faering("volume", "drill", "shop.postgres").stdout
+        sql(first, "DROP TABLE wishes")
+        said = shop.faering("volume", "rewind", "shop.postgres", "--to", "latest", "--yes").stdout
+        assert has_table() == {"t"}
+        [undo] = re.findall("faering (volume rewind .*)", said)
+        shop.faering(*undo.split(), "--yes")
+        assert has_table() == {"f"}
 
 
 @second_cluster
@@ -539,8 +562,9 @@ def exchange_files(shop, source):
     volumes = {host: volume_of(host)["Source"] for host in shop.hosts}
     shop.faering("app", "stop", "shop", "postgres")
     for host, data in volumes.items():
-        host.sh(f"cp -a {data} /root/next; find {data} -mindepth 1 -delete; cp -a {source}/. {data}")
-        host.sh(f"rm -rf {source} /root/replaced; mv /root/next /root/replaced")
+        host.sh(f"cp -a {data} /root/next")
+        put_files(host, source, data)
+        host.sh("rm -rf /root/replaced; mv /root/next /root/replaced")
     return {host: host.ok("stat", "-c", "%i.%W", f"{data}/data") for host, data in volumes.items()}
 
 

@@ -1,5 +1,6 @@
-"""A copy of the example changes over to faering:postgres, and takes a newer edition, with its data."""
+"""A copy of the example of 0.4.0 changes over to faering:postgres, and takes a newer edition, with its data."""
 import json
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -7,6 +8,7 @@ from failovers import Cluster
 from hosts import Hosts, needs_hosts
 from postgres_example import import_installed_debian
 from shipped import EXAMPLES
+from stores import ROOT
 
 pytestmark = [needs_hosts, pytest.mark.full]
 
@@ -28,7 +30,9 @@ def test_a_copy_changes_over_and_is_updated(tmp_path: Path) -> None:
         Cluster(hosts)
         import_installed_debian(hosts[0])
         hosts[0].write("/root/shop/compose.yaml", "include: [postgres/compose.yaml]\n")
-        run(f"cp -r {EXAMPLES}/postgres .; echo older >postgres/member/mark; faering app env set shop POSTGRES_PASSWORD=secret")
+        with subprocess.Popen(["git", "-C", ROOT, "archive", "3c89e9ec:data/examples", "postgres"], stdout=subprocess.PIPE) as archive:
+            hosts[0].run("tar", "-xC", "/root/shop", stdin=archive.stdout, check=True)
+        run("faering app env set shop POSTGRES_PASSWORD=secret")
         assert "write faering:postgres in place of postgres/compose.yaml" in run("faering deploy --yes")
         ask("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
         before = volumes()
