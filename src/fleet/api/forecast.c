@@ -238,10 +238,13 @@ static void forget_waiting(Picture *before, json_t *body) {
         }
 }
 
-static bool is_new_volume(const Registry *registry, const char *name) {
+/* For a restore, each volume without a home counts as new. */
+static bool is_new_volume(const Registry *registry, const json_t *body, const char *name) {
         const RegistryVolume *volume = registry_volume(registry, name);
 
-        return !volume || volume_is_absent(&volume->record);
+        if (!volume || volume_is_absent(&volume->record))
+                return true;
+        return json_is_true(json_object_get(body, "restoring")) && !volume_home(&volume->record, registry_epoch(registry));
 }
 
 /* No machine has been asked for volumes that are new, so the plan takes them to have no data but where "homes" says. */
@@ -251,14 +254,14 @@ static int assume_homes(const Registry *registry, Picture *picture, json_t *body
         size_t i;
 
         json_object_foreach(json_object_get(body, "homes"), name, one)
-                if (is_new_volume(registry, name) && picture_set_home(picture, name, json_string_value(one)) < 0)
+                if (is_new_volume(registry, body, name) && picture_set_home(picture, name, json_string_value(one)) < 0)
                         return -ENOMEM;
         json_array_foreach(json_object_get(body, "units"), i, one) {
                 const PictureUnit *unit = picture_unit(picture, json_string_value(json_object_get(one, "name")));
                 const StringList *names = &unit->requirements->volumes;
 
                 for (size_t k = 0; k < names->length; k++)
-                        if (is_new_volume(registry, names->items[k]) && schedule_assume_home(picture, names->items[k]) < 0)
+                        if (is_new_volume(registry, body, names->items[k]) && schedule_assume_home(picture, names->items[k]) < 0)
                                 return -ENOMEM;
         }
         return 0;

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "fleet/api/copies.h"
+#include "fleet/api/recovery.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/registry/illness.h"
 #include "fleet/registry/same-data.h"
@@ -111,6 +112,10 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
                 json_field_string(json, "harm", volume_harm_names[registry_volume_harm(registry, known)]);
         json_field_u64(json, "generation", known->record.generation);
         json_field_u64(json, "index", known->index);
+        if (!str_equals(known->record.epoch, registry_epoch(registry)))
+                json_field_bool(json, "earlierEpoch", true);
+        if (*registry_epoch(registry))
+                fleet_write_jobs(json, registry, picture, name);
         json_field_string(json, "state", volume_verdict_word(kind));
         volume_describe(&volume, kind, &text);
         write_text(json, "why", &text);
