@@ -164,30 +164,40 @@ bool offsite_is_paused(const json_t *notes) {
 
 /* ---- what the repository has ---- */
 
-static bool is_listed_or_unknown(const json_t *contents, const char *name) {
-        const json_t *volumes = json_object_get(contents, "volumes");
+/* Whether the names include the volume, or one that holds the same data. */
+static bool is_listed(const json_t *names, const json_t *volume) {
+        const json_t *others = json_object_get(volume, "sameData");
 
-        return !json_is_array(volumes) || json_has_text(volumes, name);
+        for (size_t i = 0; i < json_array_size(others); i++)
+                if (json_has_text(names, json_item(others, i)))
+                        return true;
+        return json_has_text(names, json_text(volume, "name"));
+}
+
+static bool is_listed_or_unknown(const json_t *contents, const json_t *volume) {
+        const json_t *names = json_object_get(contents, "volumes");
+
+        return !json_is_array(names) || is_listed(names, volume);
 }
 
 bool offsite_may_have_saved(const json_t *notes, const json_t *volume) {
         const json_t *cluster = json_object_get(notes, "cluster"), *contents = json_object_get(cluster, "contents");
-        const char *name = json_text(volume, "name"), *id;
+        const char *id;
         const json_t *note;
 
         if (!json_object_get(notes, "settings"))
                 return false;
         if (offsite_is_paused(notes))
-                return is_listed_or_unknown(json_object_get(notes, "restored"), name);
+                return is_listed_or_unknown(json_object_get(notes, "restored"), volume);
         /* A machine may have saved a first copy since the voter has looked. */
         if (json_array_size(json_object_get(volume, "copies")) > 0)
                 return true;
         json_object_foreach (json_object_get(notes, "machines"), id, note)
-                if (json_has_text(json_object_get(note, "volumes"), name))
+                if (is_listed(json_object_get(note, "volumes"), volume))
                         return true;
         /* A run that fails early, or one of an earlier release, passes the old list on. */
         if (!offsite_is_current(json_object_get(notes, "request"), cluster) ||
             json_int(contents, "began") != json_int(cluster, "began"))
                 return true;
-        return is_listed_or_unknown(contents, name);
+        return is_listed_or_unknown(contents, volume);
 }

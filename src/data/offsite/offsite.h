@@ -127,6 +127,9 @@ int offsite_read_snapshots(OffsiteReading *reading, Error *error);
 /* The same, but it fails if the snapshots are of several clusters. */
 int offsite_read_one_cluster(OffsiteReading *reading, Error *error);
 
+/* Asks fleet for its volumes, and lets each of `snapshots` stand for all volumes that hold its data. */
+int offsite_read_volumes(OffsiteReading *reading, json_t **ret, Error *error);
+
 /* Without `when`, a snapshot from the future is refused: it may be stale, or this machine's clock may be behind. */
 int offsite_check_newest(const OffsiteReading *reading, Error *error);
 

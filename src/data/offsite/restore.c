@@ -81,6 +81,18 @@ int offsite_read_one_cluster(OffsiteReading *reading, Error *error) {
                          text_of(&text));
 }
 
+int offsite_read_volumes(OffsiteReading *reading, json_t **ret, Error *error) {
+        json_auto_t *all = NULL;
+        const int r = fleet_client_get_volumes(reading->offsite.fleet, &all, error);
+
+        if (r < 0)
+                return r;
+        if (snapshots_add_same_data(reading->snapshots, json_object_get(all, "volumes")) < 0)
+                return -ENOMEM;
+        *ret = take_ptr(all);
+        return 0;
+}
+
 CopiesText offsite_snapshot_time(const json_t *snapshot) {
         json_auto_t *copy = json_pack("{s:I}", "at", json_int(snapshot, "at") * 1000);
 
@@ -141,12 +153,18 @@ static int choose(const OffsiteReading *reading, const char *volume, json_t *cho
         return snapshot && json_object_set(chosen, json_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
 }
 
-static bool is_lost(const json_t *volume) {
+/* Volumes that hold the same data are lost only if all of them are. */
+static bool is_lost(json_t *all, const json_t *volume) {
+        const json_t *others = json_object_get(volume, "sameData");
+
+        for (size_t i = 0; i < json_array_size(others); i++)
+                if (str_equals(json_text(fleet_find_volume(all, json_item(others, i)), "state"), "ready"))
+                        return false;
         return volume && !str_equals(json_text(volume, "state"), "ready");
 }
 
 /* Without names, it takes the volumes whose data the cluster lacks and still needs. */
-static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
+static int choose_copies(const OffsiteReading *reading, json_t *all, json_t *chosen, Error *error) {
         json_auto_t *volumes = fleet_sort_volumes(all), *ended = NULL;
         Error ignored = ERROR_NONE;
         const json_t *volume;
@@ -167,7 +185,7 @@ static int choose_copies(const OffsiteReading *reading, const json_t *all, json_
                                 reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : volumes, i, volume) {
-                if (!is_lost(volume) || json_object_get(ended, json_text(volume, "name")))
+                if (!is_lost(all, volume) || json_object_get(ended, json_text(volume, "name")))
                         continue;
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
@@ -201,7 +219,7 @@ static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
 static bool continues_history(json_t *all, const json_t *snapshot) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return is_lost(volume) && json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
+        return is_lost(all, volume) && json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
 }
 
 /* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
@@ -275,8 +293,8 @@ static int wait_until_listed(FleetClient *fleet, const json_t *snapshot, const c
 }
 
 /* The cluster's copy from which a lost volume would lose less than from the snapshot, or NULL. Borrowed. */
-static const json_t *find_newer(const json_t *volume, const json_t *snapshot) {
-        if (!is_lost(volume))
+static const json_t *find_newer(json_t *all, const json_t *volume, const json_t *snapshot) {
+        if (!is_lost(all, volume))
                 return NULL;
         return copies_find_newer(volume, json_text(snapshot, "copy"), json_int(snapshot, "at") * 1000);
 }
@@ -291,23 +309,26 @@ static bool is_needed(const OffsiteReading *reading, json_t *all, const json_t *
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
-                if (is_lost(fleet_find_volume(all, name)) && !find_newer(fleet_find_volume(all, name), snapshot))
+                if (is_lost(all, fleet_find_volume(all, name)) && !find_newer(all, fleet_find_volume(all, name), snapshot))
                         return true;
         return reading->arguments.length > 0 || has_picked(reading);
 }
 
-static int say_command(const Ui *ui, const json_t *volume, const char *name, const char *id) {
+static int say_command(const Ui *ui, json_t *all, const json_t *volume, const char *name, const char *id) {
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
         if (shell_quote_if_needed(name, &word) < 0)
                 return -ENOMEM;
-        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost(volume) ? "recover" : "rewind", text_of(&word),
-               is_lost(volume) ? "--from" : "--to", id, volume ? "" : " --only");
+        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost(all, volume) ? "recover" : "rewind", text_of(&word),
+               is_lost(all, volume) ? "--from" : "--to", id, volume ? "" : " --only");
         return 0;
 }
 
 /* A volume that the cluster lacks comes back only if it was named. */
 static bool is_wanted(const OffsiteReading *reading, const json_t *volume, const char *name) {
+        for (size_t i = 0; i < reading->arguments.length; i++)
+                if (json_has_text(json_object_get(volume, "sameData"), reading->arguments.items[i]))
+                        return true;
         return reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name) : volume != NULL;
 }
 
@@ -327,12 +348,12 @@ static int advise_on_snapshot(const OffsiteReading *reading, json_t *all, const 
 
                 if (!is_wanted(reading, volume, name) || (volume && has_group))
                         continue;
-                if (find_newer(volume, snapshot) && !has_picked(reading))
+                if (find_newer(all, volume, snapshot) && !has_picked(reading))
                         continue;
                 has_group |= volume != NULL;
                 if (count++ == 0)
                         ui_say(ui, " To start from it:\n");
-                if (say_command(ui, volume, name, id) < 0)
+                if (say_command(ui, all, volume, name, id) < 0)
                         return -ENOMEM;
         }
         if (count == 0)
@@ -348,7 +369,7 @@ static int advise_on_newer(const OffsiteReading *reading, json_t *all, const jso
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
-                const json_t *volume = fleet_find_volume(all, name), *newer = find_newer(volume, snapshot);
+                const json_t *volume = fleet_find_volume(all, name), *newer = find_newer(all, volume, snapshot);
                 const char *id = json_text(newer, "id");
 
                 if (!newer || !is_wanted(reading, volume, name) || string_list_contains(&named, id))
@@ -358,7 +379,7 @@ static int advise_on_newer(const OffsiteReading *reading, json_t *all, const jso
                 ui_say(ui, "The cluster has a newer copy of %s from %s, which is %s old.%s\n", name,
                        copies_time(newer).text, copies_age(newer).text,
                        has_picked(reading) ? "" : " To start from it:");
-                if (!has_picked(reading) && say_command(ui, volume, name, id) < 0)
+                if (!has_picked(reading) && say_command(ui, all, volume, name, id) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -477,7 +498,7 @@ int offsite_restore(OffsiteReading *reading, Error *error) {
         r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
         if (r < 0)
                 return r;
-        r = fleet_client_get_volumes(offsite->fleet, &all, error) ?: choose_copies(reading, all, chosen, error);
+        r = offsite_read_volumes(reading, &all, error) ?: choose_copies(reading, all, chosen, error);
         if (r < 0)
                 return r;
         r = file_make_folder(OFFSITE_COPIES, 0700, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);

@@ -170,8 +170,31 @@ bool snapshot_matches(const json_t *snapshot, const char *kind, const char *name
                 return false;
         if (!name)
                 return true;
-        return str_equals(kind, "copy") ? json_object_get(json_object_get(snapshot, "volumes"), name) != NULL
-                                        : str_equals(json_text(snapshot, "images"), name);
+        if (!str_equals(kind, "copy"))
+                return str_equals(json_text(snapshot, "images"), name);
+        return json_object_get(json_object_get(snapshot, "volumes"), name) ||
+               json_has_text(json_object_get(snapshot, "sameData"), name);
+}
+
+int snapshots_add_same_data(json_t *snapshots, const json_t *volumes) {
+        const json_t *volume;
+        json_t *snapshot;
+        size_t i, k;
+
+        json_array_foreach (volumes, i, volume) {
+                json_t *names = json_object_get(volume, "sameData");
+
+                json_array_foreach (names ? snapshots : NULL, k, snapshot) {
+                        if (!json_object_get(json_object_get(snapshot, "volumes"), json_text(volume, "name")))
+                                continue;
+                        if (!json_object_get(snapshot, "sameData") &&
+                            json_object_set_new(snapshot, "sameData", json_array()) < 0)
+                                return -ENOMEM;
+                        if (json_array_extend(json_object_get(snapshot, "sameData"), names) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
 }
 
 json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *name, int64_t at) {

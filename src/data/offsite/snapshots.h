@@ -29,6 +29,12 @@ void snapshots_of_cluster(json_t *snapshots, const char *cluster);
 /* `name` may be NULL; it is a volume of a copy, or the digest of images. */
 bool snapshot_matches(const json_t *snapshot, const char *kind, const char *name);
 
+/*
+ * Of volumes that hold the same data, only one is copied. This makes its snapshots match the names of all of them, by giving
+ * them "sameData". `volumes` is fleet's list. -ENOMEM.
+ */
+int snapshots_add_same_data(json_t *snapshots, const json_t *volumes);
+
 /* The newest snapshot that matches, at or before the time `at`, or NULL. Borrowed. */
 json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *name, int64_t at);
 
