@@ -16,6 +16,7 @@
 #include "base/str.h"
 
 #define SNAPSHOT_TAG "faering"
+#define SNAPSHOT_ASIDE_SUFFIX "-offsite" /* of the ID of a restored copy that is no part of its volume's history */
 
 /* Appends the arguments of "restic backup" that give a new snapshot these members, but for "id". -ENOMEM. */
 int snapshot_describe(const json_t *snapshot, StringList *arguments);
