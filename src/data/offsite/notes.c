@@ -34,12 +34,16 @@ static json_t *parse_record(json_t *notes, const char *path, const char *value) 
         return json_object_set_new(notes, "damaged", json_string(path)) < 0 ? NULL : json_object();
 }
 
+static int add_record(json_t *notes, const char *member, Slice id, const char *path, const char *value) {
+        json_auto_t *record = parse_record(notes, path, value);
+
+        return add_to(notes, member, id, record);
+}
+
 int offsite_notes_add(json_t *notes, const char *path, const char *value) {
-        static const char *const members[][2] = {{OFFSITE_SETTINGS_KEY, "settings"},
-                                                 {OFFSITE_REQUEST_KEY, "request"},
-                                                 {OFFSITE_CLUSTER_KEY, "cluster"},
-                                                 {OFFSITE_VERIFIED_KEY, "verified"},
-                                                 {OFFSITE_RESTORED_KEY, "restored"}};
+        static const char *const members[][2] = {{OFFSITE_SETTINGS_KEY, "settings"}, {OFFSITE_REQUEST_KEY, "request"},
+                                                 {OFFSITE_CLUSTER_KEY, "cluster"},   {OFFSITE_VERIFIED_KEY, "verified"},
+                                                 {OFFSITE_RESTORED_KEY, "restored"}, {OFFSITE_ORIGIN_KEY, "origin"}};
         Slice id;
 
         if (str_equals(path, OFFSITE_TURN_KEY) || str_equals(path, OFFSITE_PRUNING_KEY))
@@ -48,15 +52,16 @@ int offsite_notes_add(json_t *notes, const char *path, const char *value) {
                 if (str_equals(path, members[i][0]))
                         return json_object_set_new(notes, members[i][1], parse_record(notes, path, value)) < 0 ? -ENOMEM
                                                                                                                : 0;
+        if (str_starts_with(path, OFFSITE_ERRAND_KEYS "/"))
+                return add_record(notes, "errands", slice_from(path + strlen(OFFSITE_ERRAND_KEYS "/")), path, value);
         if (!str_starts_with(path, OFFSITE_MACHINE_KEYS "/"))
                 return 0;
         id.data = path + strlen(OFFSITE_MACHINE_KEYS "/");
         id.length = strcspn(id.data, "/");
-        if (str_equals(id.data + id.length, "/" OFFSITE_NOTE_NAME)) {
-                json_auto_t *note = parse_record(notes, path, value);
-
-                return add_to(notes, "machines", id, note);
-        }
+        if (str_equals(id.data + id.length, "/" OFFSITE_NOTE_NAME))
+                return add_record(notes, "machines", id, path, value);
+        if (str_equals(id.data + id.length, "/" OFFSITE_ANSWER_NAME))
+                return add_record(notes, "answers", id, path, value);
         return str_equals(id.data + id.length, "/" OFFSITE_BUSY_NAME) ? add_to(notes, "busy", id, json_true()) : 0;
 }
 

@@ -4,13 +4,14 @@
  * object, in which each member may be missing:
  *
  *     settings, request, cluster   the values of those keys
- *     verified, restored           likewise
+ *     verified, restored, origin   likewise
  *     turn, pruning                true while that key exists
  *     stopped                      "stopped" or "destroyed" if the unit is that; see offsite_notes_add_unit()
  *     unread                       why fleet has not said that
  *     damaged                      a key whose value is not a JSON object
  *     machines                     machine's ID → its note
  *     busy                         machine's ID → true
+ *     errands, answers             machine's ID → its last errand, and its answer; see errand.h
  */
 #include <jansson.h>
 
@@ -25,6 +26,8 @@
 #define OFFSITE_CLUSTER_KEY OFFSITE_KEYS "/state/cluster"
 #define OFFSITE_VERIFIED_KEY OFFSITE_KEYS "/state/verified"
 #define OFFSITE_RESTORED_KEY OFFSITE_KEYS "/state/restored"
+#define OFFSITE_ORIGIN_KEY OFFSITE_KEYS "/state/origin"
+#define OFFSITE_ERRAND_KEYS OFFSITE_KEYS "/state/errands"
 #define OFFSITE_TURN_KEY OFFSITE_KEYS "/state/turn"
 #define OFFSITE_PRUNING_KEY OFFSITE_KEYS "/state/pruning"
 
@@ -32,6 +35,7 @@
 #define OFFSITE_MACHINE_KEYS "/_faering/states"
 #define OFFSITE_NOTE_NAME "offsite"
 #define OFFSITE_BUSY_NAME "offsite-busy"
+#define OFFSITE_ANSWER_NAME "offsite-answer"
 
 /* The caller releases the notes. Without "settings", off-site saving is off. */
 int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error);

@@ -89,7 +89,7 @@ void offsite_prepare_restic(Offsite *offsite) {
         offsite->restic.image = *image ? image : OFFSITE_IMAGE_DEFAULT;
 }
 
-static int read_env_file(const char *path, json_t **ret, Error *error) {
+static int read_env_file(const char *path, bool is_for_machines, json_t **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_string_list_ StringList warnings = {0};
         json_t *variables = NULL;
@@ -103,7 +103,7 @@ static int read_env_file(const char *path, json_t **ret, Error *error) {
         if (r < 0)
                 return error_prefix(error, r, "%s", path);
         *ret = json_pack("{s:o}", "variables", variables);
-        if (*ret && caller_get() && offsite_local_path(variables))
+        if (*ret && caller_get() && !is_for_machines && offsite_local_path(variables))
                 return error_set(error, -EINVAL,
                                  "%s: the repository is a directory, which would be one of the server and not of this "
                                  "computer. Log in to a voter for that",
@@ -127,7 +127,8 @@ int offsite_load_settings(Offsite *offsite, const char *env_file, const char *im
 
         if (image && (!*image || *image == '-' || !utf8_is_valid(slice_from(image))))
                 return error_set(error, -EINVAL, "--image needs the name of an image, such as " OFFSITE_IMAGE_DEFAULT);
-        r = env_file ? read_env_file(env_file, &offsite->settings, error) : unseal_settings(offsite, error);
+        r = env_file ? read_env_file(env_file, offsite->is_for_machines, &offsite->settings, error)
+                     : unseal_settings(offsite, error);
         if (r < 0)
                 return r;
         if (image && json_object_set_new(offsite->settings, "image", json_string(image)) < 0)

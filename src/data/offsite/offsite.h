@@ -23,6 +23,9 @@
 
 /* ---- offsite.c ---- */
 
+/* It has the variables of --env-file while "offsite restore --all" runs. No unit names it, either. */
+#define OFFSITE_RESTORE_BUNDLE OFFSITE_BUNDLE ".restore"
+
 /* What a command or the service works with. Zeroed but for the first two, it is ready. */
 typedef struct Offsite {
         FleetClient *fleet;
@@ -31,6 +34,7 @@ typedef struct Offsite {
         json_t *notes;
         json_t *settings; /* the sealed ones, or as much of them as the command line gives */
         Restic restic;
+        bool is_for_machines; /* the cluster's machines will run restic, and not this process */
 } Offsite;
 
 void offsite_deinit(Offsite *offsite);
@@ -138,6 +142,30 @@ int offsite_check_newest(const OffsiteReading *reading, Error *error);
  * warns if two clusters have saved under one name.
  */
 json_t *offsite_choose_snapshot(const OffsiteReading *reading, const char *kind, const char *volume);
+
+/* Reads the snapshots, and the backup that the user has asked for. *ret_snapshot is borrowed. */
+int offsite_fetch_backup(OffsiteReading *reading, Buffer *backup, const json_t **ret_snapshot, Error *error);
+
+/* fleet passes over this name, and a rename within one directory cannot cross file systems. */
+#define OFFSITE_STAGE OFFSITE_COPIES "/.offsite"
+
+/* The right to use OFFSITE_STAGE, which one restore on a machine has at a time. Both functions remove what lies there. */
+typedef struct OffsiteStage {
+        int copies, lock;
+        bool is_held;
+} OffsiteStage;
+
+#define OFFSITE_STAGE_INIT ((OffsiteStage){.copies = -1, .lock = -1})
+
+int offsite_stage_open(OffsiteStage *stage, Error *error);
+void offsite_stage_close(OffsiteStage *stage);
+
+/* Brings the snapshot's copy to this machine unless the cluster has it, and waits until fleet lists it as *ret_id. */
+int offsite_fetch_copy(OffsiteReading *reading, const OffsiteStage *stage, const json_t *snapshot, char **ret_id,
+                       Error *error);
+
+/* A restored cluster makes no run that would tell the status what the repository lacks. If this fails, its advice stays. */
+void offsite_note_contents(const OffsiteReading *reading);
 
 /* Brings copies and images back to this machine, and says how to start from each copy. */
 int offsite_restore(OffsiteReading *reading, Error *error);

@@ -17,9 +17,6 @@
 #include "data/offsite/writers.h"
 #include "os/file.h"
 
-/* fleet passes over this name, and a rename within one directory cannot cross file systems. */
-#define STAGE OFFSITE_COPIES "/.offsite"
-
 enum { NOTICE_SEC = 30, LOOK_MSEC = 250 };
 
 /* What "restore" has done for a copy. */
@@ -42,7 +39,7 @@ void offsite_reading_deinit(OffsiteReading *reading) {
 
 int offsite_read_snapshots(OffsiteReading *reading, Error *error) {
         Offsite *offsite = &reading->offsite;
-        const int r = offsite_load_settings(offsite, reading->env_file, reading->image, error);
+        const int r = offsite->settings ? 0 : offsite_load_settings(offsite, reading->env_file, reading->image, error);
         const char *own = json_text(json_object_get(offsite->notes, "settings"), "cluster");
 
         if (r < 0)
@@ -145,6 +142,38 @@ json_t *offsite_choose_snapshot(const OffsiteReading *reading, const char *kind,
         return newest;
 }
 
+/* Without a cluster, the user may have no way to list the snapshots. */
+static int refuse_backup(const OffsiteReading *reading, Error *error) {
+        const json_t *snapshot, *oldest = NULL;
+        size_t i;
+
+        json_array_foreach (reading->snapshots, i, snapshot)
+                if (snapshot_matches(snapshot, "backup", NULL))
+                        oldest = snapshot;
+        if (json_int(oldest, "at") > reading->at)
+                return error_set(error, -ENOENT, "the repository has no such backup. Its oldest is of %s",
+                                 offsite_snapshot_time(oldest).text);
+        return error_set(error, -ENOENT, "the repository has no %sbackup%s",
+                         reading->when || reading->cluster || reading->writer ? "such " : "",
+                         reading->offsite.fleet ? "; \"faering offsite list\" shows what it has" : "");
+}
+
+int offsite_fetch_backup(OffsiteReading *reading, Buffer *backup, const json_t **ret_snapshot, Error *error) {
+        const json_t *snapshot;
+        int r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
+
+        if (r < 0)
+                return r;
+        snapshot = offsite_choose_snapshot(reading, "backup", NULL);
+        if (!snapshot)
+                return refuse_backup(reading, error);
+        r = unlocked_fetch(&reading->offsite.restic, json_text(snapshot, "id"), OFFSITE_BACKUP_FILE, backup, error);
+        if (r < 0)
+                return r;
+        *ret_snapshot = snapshot;
+        return 0;
+}
+
 /* Adds the snapshot of a volume to `chosen`, by the ID of its copy. *ret_found: there is one. */
 static int choose(const OffsiteReading *reading, const char *volume, json_t *chosen, bool *ret_found) {
         json_t *snapshot = offsite_choose_snapshot(reading, "copy", volume);
@@ -234,7 +263,7 @@ static int set_aside(json_t *manifest, json_t *all, const char *id, Error *error
         if (json_object_update_new(manifest, json_pack("{s:s, s:s}", "id", id, "reason", "set-aside")) < 0 ||
             !(text = json_dumps(manifest, JSON_COMPACT)))
                 return -ENOMEM;
-        return file_replace(STAGE "/copy.json", 0600, slice_from(text), false, error);
+        return file_replace(OFFSITE_STAGE "/copy.json", 0600, slice_from(text), false, error);
 }
 
 /* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
@@ -244,17 +273,17 @@ static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snap
         json_auto_t *manifest = NULL;
         int r;
 
-        r = unlocked_restore(&reading->offsite.restic, json_text(snapshot, "id"), STAGE, error);
+        r = unlocked_restore(&reading->offsite.restic, json_text(snapshot, "id"), OFFSITE_STAGE, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot restore the copy %s", original);
-        manifest = json_load_file(STAGE "/copy.json", 0, NULL);
+        manifest = json_load_file(OFFSITE_STAGE "/copy.json", 0, NULL);
         if (!str_equals(json_text(manifest, "id"), original))
                 return error_set(error, -EBADMSG, "the snapshot %.8s does not hold the copy %s",
                                  json_text(snapshot, "id"), original);
         r = str_equals(id, original) ? 0 : set_aside(manifest, all, id, error);
         if (r < 0)
                 return r;
-        if (syncfs(copies) < 0 || renameat(AT_FDCWD, STAGE, copies, id) < 0 || fsync(copies) < 0)
+        if (syncfs(copies) < 0 || renameat(AT_FDCWD, OFFSITE_STAGE, copies, id) < 0 || fsync(copies) < 0)
                 return error_set_errno(error, -errno, "cannot put the copy %s into " OFFSITE_COPIES, id);
         return 0;
 }
@@ -309,7 +338,8 @@ static bool is_needed(const OffsiteReading *reading, json_t *all, const json_t *
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
-                if (is_lost(all, fleet_find_volume(all, name)) && !find_newer(all, fleet_find_volume(all, name), snapshot))
+                if (is_lost(all, fleet_find_volume(all, name)) &&
+                    !find_newer(all, fleet_find_volume(all, name), snapshot))
                         return true;
         return reading->arguments.length > 0 || has_picked(reading);
 }
@@ -409,11 +439,20 @@ static int announce(const OffsiteReading *reading, json_t *all, const json_t *sn
 }
 
 /* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
-static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
+static char *choose_id(json_t *all, const json_t *snapshot) {
         const char *original = json_text(snapshot, "copy");
         const bool is_same =
                 continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
-        _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");
+
+        return str_printf("%.55s%s", original, is_same ? "" : SNAPSHOT_ASIDE_SUFFIX);
+}
+
+static bool must_fetch(json_t *all, const json_t *snapshot, const char *id, int copies) {
+        return !is_listed(all, snapshot, id) && faccessat(copies, id, F_OK, 0) < 0;
+}
+
+static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
+        _cleanup_free_ char *id = choose_id(all, snapshot);
         Outcome outcome = OUTCOME_UNREAD;
         int r = 0;
 
@@ -422,7 +461,7 @@ static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapsh
         if (!is_needed(reading, all, snapshot))
                 return announce(reading, all, snapshot, id, OUTCOME_OUTDATED);
         /* Whoever names a volume may be trying the backup. Without names the cluster waits for its data, and time counts. */
-        if (!is_listed(all, snapshot, id) && faccessat(copies, id, F_OK, 0) < 0) {
+        if (must_fetch(all, snapshot, id, copies)) {
                 outcome = OUTCOME_RESTORED;
                 r = restore_copy(reading, all, snapshot, id, copies, error);
         } else if (reading->arguments.length > 0) {
@@ -457,9 +496,9 @@ static void name_left_out(const OffsiteReading *reading, json_t *chosen, const c
 static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
         const json_t *snapshot;
         const char *id;
-        int r = reading->arguments.length > 0
-                        ? 0
-                        : offsite_restore_images(&reading->offsite, reading->snapshots, reading->at, STAGE, error);
+        int r = reading->arguments.length > 0 ? 0
+                                              : offsite_restore_images(&reading->offsite, reading->snapshots,
+                                                                       reading->at, OFFSITE_STAGE, error);
 
         if (r < 0)
                 return r;
@@ -475,24 +514,67 @@ static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, 
         return 0;
 }
 
-/* A restored cluster makes no run that would tell the status what the repository lacks. If this fails, its advice stays. */
-static void note_contents(const OffsiteReading *reading) {
+void offsite_note_contents(const OffsiteReading *reading) {
         Error ignored = ERROR_NONE;
 
-        if (offsite_is_paused(reading->offsite.notes) && !reading->env_file && !reading->cluster)
+        if (offsite_is_paused(reading->offsite.notes) && !reading->cluster)
                 (void)service_put(reading->offsite.system, OFFSITE_RESTORED_KEY,
                                   json_pack("{s:o}", "volumes", offsite_list_saved(reading->snapshots)), 0, &ignored);
 }
 
+int offsite_stage_open(OffsiteStage *stage, Error *error) {
+        const int r = file_make_folder(OFFSITE_COPIES, 0700, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);
+
+        if (r < 0)
+                return r;
+        stage->copies = open(OFFSITE_COPIES, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        stage->lock = stage->copies < 0 ? -1 : open(OFFSITE_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (stage->lock < 0 || flock(stage->lock, LOCK_EX | LOCK_NB) < 0)
+                return errno == EWOULDBLOCK ? error_set(error, -EBUSY, "another restore runs on this machine")
+                                            : error_set_errno(error, -errno, "cannot open " OFFSITE_COPIES);
+        stage->is_held = true;
+        return file_remove_tree(OFFSITE_STAGE, error);
+}
+
+void offsite_stage_close(OffsiteStage *stage) {
+        if (stage->is_held)
+                (void)file_remove_tree(OFFSITE_STAGE, NULL);
+        if (stage->copies >= 0)
+                (void)close(stage->copies);
+        if (stage->lock >= 0)
+                (void)close(stage->lock);
+}
+
+int offsite_fetch_copy(OffsiteReading *reading, const OffsiteStage *stage, const json_t *snapshot, char **ret_id,
+                       Error *error) {
+        _cleanup_free_ char *id = NULL;
+        json_auto_t *all = NULL;
+        int r = fleet_client_get_volumes(reading->offsite.fleet, &all, error);
+
+        if (r < 0)
+                return r;
+        id = choose_id(all, snapshot);
+        if (!id)
+                return -ENOMEM;
+        if (must_fetch(all, snapshot, id, stage->copies))
+                r = restore_copy(reading, all, snapshot, id, stage->copies, error);
+        if (r < 0)
+                return r;
+        r = wait_until_listed(reading->offsite.fleet, snapshot, id, error);
+        if (r < 0)
+                return r;
+        *ret_id = take_ptr(id);
+        return 0;
+}
+
 int offsite_restore(OffsiteReading *reading, Error *error) {
         json_auto_t *all = NULL, *chosen = json_object();
-        _cleanup_close_ int copies = -1, lock = -1;
-        Offsite *offsite = &reading->offsite;
+        _cleanup_(offsite_stage_close) OffsiteStage stage = OFFSITE_STAGE_INIT;
         int r;
 
         if (geteuid() != 0)
                 return error_set(error, -EPERM, "only root can restore copies: use sudo");
-        r = offsite_read_notes(offsite, READ_LOCAL, !reading->env_file, error);
+        r = offsite_read_notes(&reading->offsite, READ_LOCAL, !reading->env_file, error);
         if (r < 0)
                 return r;
         r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
@@ -501,16 +583,11 @@ int offsite_restore(OffsiteReading *reading, Error *error) {
         r = offsite_read_volumes(reading, &all, error) ?: choose_copies(reading, all, chosen, error);
         if (r < 0)
                 return r;
-        r = file_make_folder(OFFSITE_COPIES, 0700, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);
+        r = offsite_stage_open(&stage, error);
         if (r < 0)
                 return r;
-        copies = open(OFFSITE_COPIES, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        lock = copies < 0 ? -1 : open(OFFSITE_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
-                return errno == EWOULDBLOCK ? error_set(error, -EBUSY, "another restore runs on this machine")
-                                            : error_set_errno(error, -errno, "cannot open " OFFSITE_COPIES);
-        r = restore_chosen(reading, all, chosen, copies, error);
-        (void)file_remove_tree(STAGE, NULL);
-        note_contents(reading);
+        r = restore_chosen(reading, all, chosen, stage.copies, error);
+        if (!reading->env_file)
+                offsite_note_contents(reading);
         return r;
 }

@@ -13,7 +13,7 @@
 #include "base/json.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
-#include "data/offsite/offsite.h"
+#include "data/offsite/errand.h"
 #include "data/offsite/scratch.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
@@ -405,6 +405,10 @@ static int step(Server *server, int64_t *ret_pause, Error *error) {
         int64_t copies, cluster = SLEEP_MAX_SEC, check = SLEEP_MAX_SEC;
 
         *ret_pause = SLEEP_MAX_SEC;
+        if (r == 0 && errand_is_open(notes, server->id)) {
+                *ret_pause = 0;
+                return errand_run(&server->offsite, server->id, error);
+        }
         if (r < 0 || !is_wanted(server))
                 return r;
         server->offsite.restic.writer = writers_own(json_object_get(notes, "request"));
