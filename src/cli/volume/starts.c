@@ -39,7 +39,8 @@ typedef struct Starts {
         Start *items;
         size_t length;
         Usec begun, last_progress;
-        Usec stop_time; /* the longest that one of the followed units may take to stop */
+        Usec stop_time;    /* the longest that one of the followed units may take to stop */
+        bool has_all_data; /* no unit waits for another recovery, and images have only just come back */
 } Starts;
 
 static void starts_deinit(Starts *starts) {
@@ -113,14 +114,16 @@ static bool is_blocked(const UnitVerdict *verdict) {
 static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Usec now, Buffer *why) {
         /* A member of a replicated database may be healthy only once the others have their data. With SameData=, they have. */
         const bool awaits_others = start->requirements.networking.n_roles > 0 && !start->requirements.has_same_data;
-        const bool only_has_to_run = awaits_others || verdict.reason == REASON_AT_WORK;
+        const bool only_has_to_run = !starts->has_all_data && (awaits_others || verdict.reason == REASON_AT_WORK);
         WatchTerms own = terms;
 
+        if (verdict.reason == REASON_AT_WORK) /* a job may take long */
+                own.patience = WAIT_MAX;
         own.may_cycle = start->requirements.n_ports == 0 && start->requirements.networking.n_published == 0;
         /* A member of the group without a volume may still be stopping when the data has arrived. */
         if (str_equals(verdict.why, PROGRESS_GROUP) && now < starts->begun + starts->stop_time)
                 starts->last_progress = now;
-        if (is_blocked(&verdict)) {
+        if (is_blocked(&verdict) || (starts->has_all_data && verdict.reason == REASON_RETRYING)) {
                 start->watch = (Watch){0};
                 verdict_describe(&verdict, why);
                 if (now >= starts->begun + starts->stop_time + WAIT_MAX)
@@ -207,6 +210,35 @@ static void learn_services(Starts *starts) {
         volume_learn_services(starts->group, text_of(&units));
 }
 
+static int follow_all(Starts *starts) {
+        learn_services(starts);
+        while (count_with(starts, WATCH_OPEN) > 0) {
+                (void)usleep(LOOK_MSEC * 1000);
+                if (look(starts) != 0)
+                        return CLI_FAILED;
+        }
+        return 0;
+}
+
+int volume_wait_units(FleetGroup *group, const StringList *units, StringList *failed) {
+        const Usec now = clock_monotonic();
+        _cleanup_(starts_deinit)
+                Starts starts = {.group = group, .begun = now, .last_progress = now, .has_all_data = true};
+
+        cli_flush();
+        if (read_units(&starts) != 0)
+                return CLI_FAILED;
+        for (size_t i = 0; i < starts.length; i++)
+                if (string_list_contains(units, starts.items[i].unit))
+                        starts.items[i].outcome = WATCH_OPEN;
+        if (follow_all(&starts) != 0)
+                return CLI_FAILED;
+        for (size_t i = 0; i < starts.length; i++)
+                if (starts.items[i].outcome != WATCH_PASSED && string_list_add(failed, starts.items[i].unit) < 0)
+                        return fleet_fail(group, "out of memory");
+        return 0;
+}
+
 int volume_wait_started(FleetGroup *group, const json_t *names) {
         const Usec now = clock_monotonic();
         _cleanup_(starts_deinit) Starts starts = {.group = group, .begun = now, .last_progress = now};
@@ -215,12 +247,8 @@ int volume_wait_started(FleetGroup *group, const json_t *names) {
         if (read_units(&starts) != 0)
                 return CLI_FAILED;
         choose_units(&starts, names);
-        learn_services(&starts);
-        while (count_with(&starts, WATCH_OPEN) > 0) {
-                (void)usleep(LOOK_MSEC * 1000);
-                if (look(&starts) != 0)
-                        return CLI_FAILED;
-        }
+        if (follow_all(&starts) != 0)
+                return CLI_FAILED;
         if (count_with(&starts, WATCH_PASSED) == starts.length)
                 return CLI_OK;
         return fleet_fail(group, "the data is in place, but not all of its services work. Do not repeat this command; "

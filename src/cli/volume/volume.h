@@ -105,3 +105,6 @@ int volume_wait_ready(FleetGroup *group, const json_t *names);
 
 /* Waits until the units of these volumes work again, and says why if one does not. Stopped units do not count. */
 int volume_wait_started(FleetGroup *group, const json_t *names);
+
+/* The same for these units, once all data that they need is in place. Adds those that do not work to `failed`. */
+int volume_wait_units(FleetGroup *group, const StringList *units, StringList *failed);
