@@ -5,69 +5,37 @@
 #include "base/moment.h"
 #include "base/text.h"
 #include "cli/backup/target.h"
+#include "cli/confirm.h"
 #include "cli/listing.h"
-#include "cli/offsite/verbs.h"
+#include "cli/offsite/restore-all.h"
 #include "cli/refuse-context.h"
 #include "client/fleet/copies.h"
 #include "data/offsite/settings.h"
 #include "data/offsite/snapshots.h"
-#include "data/offsite/unlocked.h"
 
-#define READING_OPTIONS(reading)                                                                                       \
-        {"env-file",                                                                                                   \
-         0,                                                                                                            \
-         OPTION_STRING,                                                                                                \
-         "FILE",                                                                                                       \
-         NULL,                                                                                                         \
-         "the repository's variables (default: those that the cluster has)",                                           \
-         &(reading).env_file,                                                                                          \
-         NULL},                                                                                                        \
-                {"cluster",                                                                                            \
-                 0,                                                                                                    \
-                 OPTION_STRING,                                                                                        \
-                 "NAME",                                                                                               \
-                 NULL,                                                                                                 \
-                 "the cluster whose snapshots to use, if several clusters share the repository",                       \
-                 &(reading).cluster,                                                                                   \
-                 NULL},                                                                                                \
-                {"at",                                                                                                 \
-                 0,                                                                                                    \
-                 OPTION_STRING,                                                                                        \
-                 "TIME",                                                                                               \
-                 NULL,                                                                                                 \
-                 "take nothing later than this, such as \"yesterday 14:00\" or 3d",                                    \
-                 &(reading).when,                                                                                      \
-                 NULL},                                                                                                \
-                OFFSITE_IMAGE_OPTION((reading).image)
-
-#define WRITER_OPTION(reading)                                                                                         \
-        {"writer",                                                                                                     \
-         0,                                                                                                            \
-         OPTION_U64,                                                                                                   \
-         "NUMBER",                                                                                                     \
-         NULL,                                                                                                         \
-         "if two clusters have saved under one name: the one that a warning has given this number",                    \
-         &(reading).writer,                                                                                            \
-         NULL}
-
-/* As verb_read(), and it also reads --at. */
-static bool parse(FleetGroup *group, VerbCall *call, const Option *options, OffsiteReading *reading) {
+int offsite_read_at(OffsiteReading *reading) {
         time_t at;
 
+        reading->at = INT64_MAX;
+        if (!reading->when)
+                return CLI_OK;
+        if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
+                ui_complain(reading->offsite.ui,
+                            "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
+                            reading->when);
+                return CLI_USAGE;
+        }
+        reading->at = at;
+        return CLI_OK;
+}
+
+/* As verb_read(), and it also reads --at. */
+static bool parse(VerbCall *call, const Option *options, OffsiteReading *reading) {
         if (!verb_read(call, options))
                 return false;
         string_list_swap(&call->arguments, &reading->arguments);
-        reading->at = INT64_MAX;
-        if (!reading->when)
-                return true;
-        if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
-                fleet_complain(group, "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
-                               reading->when);
-                call->exit_code = CLI_USAGE;
-                return false;
-        }
-        reading->at = at;
-        return true;
+        call->exit_code = offsite_read_at(reading);
+        return call->exit_code == CLI_OK;
 }
 
 /* ---- list ---- */
@@ -102,11 +70,11 @@ int offsite_verb_list(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         bool as_json = false, no_legend = false;
         const Option options[] = {
-                READING_OPTIONS(reading), VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
+                OFFSITE_READING_OPTIONS(reading), VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
         int r;
 
-        if (!parse(group, call, options, &reading))
+        if (!parse(call, options, &reading))
                 return call->exit_code;
         r = offsite_read_snapshots(&reading, &error);
         if (r < 0)
@@ -124,19 +92,11 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
         _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
         _cleanup_buffer_ Buffer backup = BUFFER_INIT;
         const json_t *snapshot;
-        int r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
+        int r = offsite_fetch_backup(reading, &backup, &snapshot, error);
 
         if (r < 0)
                 return r;
-        snapshot = offsite_choose_snapshot(reading, "backup", NULL);
-        if (!snapshot)
-                return error_set(error, -ENOENT,
-                                 "the repository has no %sbackup; \"faering offsite list\" shows what it has",
-                                 reading->when || reading->cluster || reading->writer ? "such " : "");
         r = backup_target_open(&target, path, error);
-        if (r < 0)
-                return r;
-        r = unlocked_fetch(&reading->offsite.restic, json_text(snapshot, "id"), OFFSITE_BACKUP_FILE, &backup, error);
         if (r < 0)
                 return r;
         r = backup_target_write(&target, buffer_slice(&backup), error);
@@ -151,10 +111,10 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
 
 int offsite_verb_fetch(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
-        const Option options[] = {READING_OPTIONS(reading), WRITER_OPTION(reading), {0}};
+        const Option options[] = {OFFSITE_READING_OPTIONS(reading), OFFSITE_WRITER_OPTION(reading), {0}};
         Error error = ERROR_NONE;
 
-        if (!parse(group, call, options, &reading))
+        if (!parse(call, options, &reading))
                 return call->exit_code;
         return ui_check(fleet_ui(group), fetch(&reading, reading.arguments.items[0], &error), &error);
 }
@@ -163,12 +123,30 @@ int offsite_verb_fetch(void *group, VerbCall *call) {
 
 int offsite_verb_restore(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
-        const Option options[] = {READING_OPTIONS(reading), WRITER_OPTION(reading), {0}};
+        bool all = false, dry_run = false, yes = false;
+        const Option options[] = {
+                {"all", 0, OPTION_SWITCH, NULL, NULL,
+                 "in a restored cluster: spread all volumes over its machines, and start the applications", &all, NULL},
+                OFFSITE_READING_OPTIONS(reading),
+                OFFSITE_WRITER_OPTION(reading),
+                {"dry-run", 0, OPTION_SWITCH, NULL, NULL, "with --all: only show the plan", &dry_run, NULL},
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
+                {0},
+        };
         Error error = ERROR_NONE;
 
+        if (!parse(call, options, &reading))
+                return call->exit_code;
+        if (all && reading.arguments.length > 0)
+                return fleet_refuse(group, "give either --all or the names of volumes");
+        if (all)
+                return offsite_restore_all(group, &reading,
+                                           dry_run ? RESTORE_ONLY_SHOWS
+                                           : yes   ? RESTORE_GOES_ON
+                                                   : RESTORE_ASKS);
+        if (dry_run)
+                return fleet_refuse(group, "--dry-run needs --all. Without that, no volume is changed anyway");
         if (context_refuse("faering offsite restore", call->argc, call->argv) != 0)
                 return CLI_FAILED;
-        if (!parse(group, call, options, &reading))
-                return call->exit_code;
         return ui_check(fleet_ui(group), offsite_restore(&reading, &error), &error);
 }

@@ -31,6 +31,7 @@ int offsite_revive_unit(Offsite *offsite, Error *error) {
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */
 static int remove_bundles(FleetClient *fleet, const json_t *settings, Error *error) {
         return fleet_client_remove_secrets(fleet, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
+                       ?: fleet_client_remove_secrets(fleet, OFFSITE_RESTORE_BUNDLE, "", error)
                        ?: fleet_client_remove_secrets(fleet, OFFSITE_PASSPHRASE_BUNDLE,
                                                       json_text(settings, "passphrase"), error);
 }

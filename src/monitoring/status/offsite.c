@@ -250,9 +250,8 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
         if (offsite_is_paused(notes)) {
                 add_problem(
                         &judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
-                        json_string(
-                                "If the data is not back yet, run \"faering offsite restore\". After that, \"faering "
-                                "offsite run\" resumes the saving."));
+                        json_string("If the data is not back yet, run \"faering offsite restore --all\". After that, "
+                                    "\"faering offsite run\" resumes the saving."));
                 return judging.lacks_memory ? -ENOMEM : 0;
         }
         if (json_object_get(notes, "stopped")) {
