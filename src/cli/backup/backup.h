@@ -11,8 +11,9 @@ typedef struct Restored {
         BackupHead head;
         Tree tree;
         bool has_tree;
-        WallUsec time;  /* of the backup */
-        uint64_t index; /* of its store */
+        WallUsec time;                          /* of the backup */
+        uint64_t index;                         /* of its store */
+        char epoch[sizeof("0123456789abcdef")]; /* that the new cluster has */
 } Restored;
 
 void restored_deinit(Restored *restored);

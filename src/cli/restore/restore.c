@@ -5,14 +5,17 @@
 #include <time.h>
 
 #include "base/random.h"
+#include "base/shell-word.h"
 #include "base/time-text.h"
 #include "cli/backup/backup.h"
 #include "cli/cluster/network.h"
+#include "cli/offsite/verbs.h"
 #include "cli/refuse-context.h"
 #include "cli/restore/restore.h"
 #include "cli/store/new-member.h"
 #include "cluster/rules/founding.h"
 #include "cluster/system.h"
+#include "data/offsite/errand.h"
 #include "fleet/secrets/store.h"
 #include "os/file.h"
 #include "os/user-file.h"
@@ -52,7 +55,6 @@ static SavedAuthority authority_of(const Restored *restored) {
 }
 
 int restored_prepare(BackupReader *reader, Restored *ret, Error *error) {
-        char note[sizeof("0123456789abcdef")];
         SavedAuthority authority;
         uint64_t number;
         int r = tree_init(&ret->tree, NULL);
@@ -65,8 +67,8 @@ int restored_prepare(BackupReader *reader, Restored *ret, Error *error) {
                 return r;
         ret->index = ret->tree.index;
         random_secret(&number, sizeof(number));
-        (void)snprintf(note, sizeof(note), "%llx", (unsigned long long)number);
-        r = backup_prepare(&ret->tree, ret->time, clock_wall(), note);
+        (void)snprintf(ret->epoch, sizeof(ret->epoch), "%llx", (unsigned long long)number);
+        r = backup_prepare(&ret->tree, ret->time, clock_wall(), ret->epoch);
         if (r < 0)
                 return error_set_errno(error, r, "its keys cannot become those of a new cluster");
         authority = authority_of(ret);
@@ -95,25 +97,60 @@ static int read_pieces(int fd, SealedReader *sealed, Error *error) {
         return r < 0 ? r : sealed_reader_finish(sealed, error);
 }
 
-static int read_backup(const char *path, Slice passphrase, Slice bytes, Restored *restored, Error *error) {
+/* Where the backup comes from. */
+typedef struct Source {
+        const char *path;       /* NULL: the off-site repository */
+        OffsiteReading reading; /* the options for that */
+        Buffer fetched;
+        char *passphrase_file;
+} Source;
+
+static void source_deinit(Source *source) {
+        offsite_reading_deinit(&source->reading);
+        buffer_deinit(&source->fetched);
+        free(source->passphrase_file);
+}
+
+static int read_backup(Source *source, Slice passphrase, Slice bytes, Restored *restored, Error *error) {
         _cleanup_(backup_reader_freep) BackupReader *contents = NULL;
         _cleanup_(sealed_reader_freep) SealedReader *sealed = NULL;
-        bool is_input = str_equals(path, "-");
-        _cleanup_close_ int fd = is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) : user_file_open(path);
+        const char *path = source->path;
+        bool is_input = path && str_equals(path, "-");
+        _cleanup_close_ int fd = !path ? -1 : is_input ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3) : user_file_open(path);
         int r;
 
-        if (fd < 0)
+        if (path && fd < 0)
                 return error_set_errno(error, -errno, "cannot read %s", path);
-        r = backup_reader_new(NULL, &contents);
-        if (r >= 0)
-                r = sealed_reader_new(passphrase, on_opened, contents, &sealed);
-        if (r >= 0) {
-                sealed_reader_also_try(sealed, bytes.length > 0 ? bytes : passphrase);
+        r = backup_reader_new(NULL, &contents) ?: sealed_reader_new(passphrase, on_opened, contents, &sealed);
+        if (r < 0)
+                return r;
+        sealed_reader_also_try(sealed, bytes.length > 0 ? bytes : passphrase);
+        if (path)
                 r = read_pieces(fd, sealed, error);
-        }
+        else
+                r = sealed_reader_feed(sealed, buffer_slice(&source->fetched), error)
+                            ?: sealed_reader_finish(sealed, error);
         if (r >= 0)
                 r = restored_prepare(contents, restored, error);
-        return r < 0 && error->text[0] ? error_prefix(error, r, "%s", is_input ? "standard input" : path) : r;
+        if (r >= 0 || !error->text[0])
+                return r;
+        return error_prefix(error, r, "%s", is_input ? "standard input" : path ?: "the repository's backup");
+}
+
+/* "offsite restore --all" takes the data that goes with this backup. The key is there from the cluster's first moment. */
+static int note_origin(Restored *restored, const OffsiteReading *reading) {
+        json_auto_t *origin = json_pack("{s:s, s:I}", "epoch", restored->epoch, "backup",
+                                        (json_int_t)(restored->time / (WallUsec)USEC_PER_SEC));
+        _cleanup_free_ char *text = NULL;
+        Command command = {.kind = COMMAND_SET, .path = slice_from(TREE_KEYS OFFSITE_ORIGIN_KEY), .time = clock_wall()};
+        const Node *settings;
+
+        if (tree_find(&restored->tree, slice_from(TREE_KEYS OFFSITE_SETTINGS_KEY), &settings, NULL) != 0)
+                return 0;
+        if (errand_put_choice(reading, origin) < 0 || !(text = json_dumps(origin, JSON_COMPACT)))
+                return -ENOMEM;
+        command.value = slice_from(text);
+        return tree_apply(&restored->tree, &command, NULL, NULL) < 0 ? -ENOMEM : 0;
 }
 
 /* ---- the new cluster ---- */
@@ -168,20 +205,25 @@ static int check_machine(const ClusterGroup *group, const Newcomer *newcomer, Er
 }
 
 /* `newcomer` NULL: it is only checked. */
-static int restore(const ClusterGroup *group, const char *path, const char *passphrase_file, const Newcomer *newcomer,
-                   Error *error) {
+static int restore(const ClusterGroup *group, Source *source, const Newcomer *newcomer, Error *error) {
         _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT, bytes = BUFFER_INIT;
         _cleanup_(restored_deinit) Restored restored = {0};
+        const json_t *snapshot;
         int r = newcomer ? check_machine(group, newcomer, error) : 0;
 
         if (r < 0)
                 return r;
-        r = passphrase_get(passphrase_file, &passphrase, &bytes, error);
+        r = source->path ? 0 : offsite_fetch_backup(&source->reading, &source->fetched, &snapshot, error);
         if (r < 0)
                 return r;
-        r = read_backup(path, buffer_slice(&passphrase), buffer_slice(&bytes), &restored, error);
+        r = passphrase_get(source->passphrase_file, &passphrase, &bytes, error);
         if (r < 0)
                 return r;
+        r = read_backup(source, buffer_slice(&passphrase), buffer_slice(&bytes), &restored, error);
+        if (r < 0)
+                return r;
+        if (note_origin(&restored, &source->reading) < 0)
+                return error_set(error, -ENOMEM, "out of memory");
         print_contents(&restored);
         cli_flush();
         if (!newcomer)
@@ -190,8 +232,26 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
                                error);
 }
 
+/* Without --env-file, the verb needs its argument. */
+static int read_source(VerbCall *call, Source *source) {
+        OffsiteReading *reading = &source->reading;
+
+        if (reading->env_file && call->arguments.length > 0)
+                return cli_refuse("faering restore", "give either a file or --env-file");
+        if (reading->env_file)
+                return offsite_read_at(reading);
+        if (!verb_check_arguments(call))
+                return call->exit_code;
+        if (reading->when || reading->cluster || reading->writer > 0 || reading->image)
+                return cli_refuse("faering restore", "--at, --cluster, --image and --writer need --env-file");
+        source->path = call->arguments.items[0];
+        return CLI_OK;
+}
+
 static int run_restore(void *group, VerbCall *call) {
-        _cleanup_free_ char *name = NULL, *address = NULL, *passphrase_file = NULL;
+        const Ui ui = cli_ui("faering restore");
+        _cleanup_(source_deinit) Source source = {.reading.offsite.ui = &ui, .fetched = BUFFER_INIT};
+        _cleanup_free_ char *name = NULL, *address = NULL;
         bool check = false;
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
@@ -200,7 +260,13 @@ static int run_restore(void *group, VerbCall *call) {
                  "only check that the file can be restored, and say what it contains", &check, NULL},
                 {"name", 0, OPTION_STRING, "NAME", NULL, "name of this machine (default: the host name)", &name, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
-                 "read the passphrase from the first line of FILE instead of the terminal", &passphrase_file, NULL},
+                 "read the passphrase from the first line of FILE instead of the terminal", &source.passphrase_file,
+                 NULL},
+                {"env-file", 0, OPTION_STRING, "FILE", NULL,
+                 "take the backup from the off-site repository that these variables name, and from no file",
+                 &source.reading.env_file, NULL},
+                OFFSITE_CHOICE_OPTIONS(source.reading),
+                OFFSITE_WRITER_OPTION(source.reading),
                 {0},
         };
         _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
@@ -210,10 +276,12 @@ static int run_restore(void *group, VerbCall *call) {
         int r;
 
         (void)group;
-        if (!verb_read(call, options))
+        if (!verb_read_options(call, options))
                 return call->exit_code;
-        r = system ? restore(&cluster, call->arguments.items[0], passphrase_file,
-                             check ? NULL : &(Newcomer){.name = name, .address = address}, &error)
+        r = read_source(call, &source);
+        if (r != CLI_OK)
+                return r;
+        r = system ? restore(&cluster, &source, check ? NULL : &(Newcomer){.name = name, .address = address}, &error)
                    : -ENOMEM;
         if (r != 0)
                 return verb_fail(call, &error);
@@ -223,8 +291,13 @@ static int run_restore(void *group, VerbCall *call) {
                 return verb_fail(call, &error);
         network_fit_machine(&cluster);
         printf("The cluster runs on %s with this data. ", self.own.address);
-        return cluster_print_token(&cluster, "restore",
-                                   &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});
+        r = cluster_print_token(&cluster, "restore", &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});
+        if (r == CLI_OK && !source.path)
+                printf("\nWhen all machines have joined, this brings the data back:\n\n    faering offsite restore "
+                       "--all%s%s\n",
+                       user_file_is_stream(source.reading.env_file) ? "" : " --env-file ",
+                       user_file_is_stream(source.reading.env_file) ? "" : shell_word(source.reading.env_file).text);
+        return r;
 }
 
 int restore_main(const char *program, int argc, char **argv) {
