@@ -49,6 +49,8 @@ function is_member(m) { return has[m, "certificate"] && fact[m, "unfinished"] ==
 function is_small(m) { return has[m, "certificate"] ? has[m, "vote-only"] : fact[m, "wish"] == "vote-only" }
 function is_same_machine(a, b) { return fact[a, "boot"] == fact[b, "boot"] && fact[a, "id"] == fact[b, "id"] }
 function only_installs() { return fact[0, "install-only"] != "" }
+function restores() { return has[0, "restore"] }
+function founding_verb() { return restores() ? "restore" : "init" }
 function is_address(text) { return text ~ /^[0-9a-fA-F.:]+$/ }
 
 # ---- each machine by itself ----
@@ -89,8 +91,12 @@ function check_name(m) {
 
 function check_membership(m,    verb) {
     verb = fact[m, "unfinished"]
-    if (verb != "" && verb != "init" && verb != "join")
-        problem("\"faering " (verb == "restore" ? "" : "cluster ") verb "\" has not finished on " login(m) ". Run it again there.")
+    if (verb == "init" && restores())
+        problem(login(m) " has begun to create a new cluster, and --restore is for machines without one. " \
+            "Run \"faering cluster leave --force\" there.")
+    else if (verb != "" && verb != founding_verb() && verb != "join")
+        problem("\"faering " (verb == "restore" ? "" : "cluster ") verb "\" has not finished on " login(m) ". Run it again there" \
+            (verb == "restore" ? ", or repeat setup with --restore." : "."))
     else if (has[m, "certificate"] && fact[m, "cluster"] == "")
         problem(login(m) " belongs to a cluster, but \"faering cluster status\" does not work there. Is Faering still installed?")
     else if (!has[m, "certificate"] && has[m, "assembly"])
@@ -156,6 +162,10 @@ function find_cluster(    m, sign) {
         if (fact[m, "unfinished"] == "join" || is_member(m))
             sign = m
     }
+    for (m = 1; m <= count && voter && restores() && has[voter, "majority"] && !has[voter, "origin"]; m++)
+        if (is_member(m))
+            problem(login(m) " belongs to the cluster \"" fact[m, "cluster"] "\", and --restore is for machines without one. " \
+                "If nobody needs that cluster, run \"faering cluster leave --force --yes\" there.")
     if (voter)
         return
     if (sign)
@@ -163,7 +173,7 @@ function find_cluster(    m, sign) {
     for (m = count; m >= 1; m--)
         founder = is_small(m) ? founder : m
     for (m = 1; m <= count; m++)
-        if (fact[m, "unfinished"] == "init" && (has[m, "certificate"] || !has[founder, "certificate"]))
+        if (fact[m, "unfinished"] == founding_verb() && (has[m, "certificate"] || !has[founder, "certificate"]))
             founder = m
     if (!founder)
         problem("A machine that only votes runs no services. Name at least one without --vote-only.")

@@ -10,6 +10,10 @@ print_script() {
 
 # Usage: say_command COMMAND CONTEXT. The context is "* NAME" if it is selected.
 say_command() {
+    if [ -n "$RESTORE" ]; then
+        case $2 in \**) say_last_command "$1" ;; *) say_last_command "$1 --context $2" ;; esac
+        return
+    fi
     case $2 in
         \**) echo "In the folder of a Compose file, \"$1 deploy\" now runs it on this cluster." ;;
         *) echo "In the folder of a Compose file, \"$1 --context $2 deploy\" runs it on this cluster." ;;
@@ -30,6 +34,7 @@ add_context() {
         return 1
     fi
     cluster=$(on "$1" cluster | sed -n 's/^fact cluster //p')
+    [ -z "$RESTORE" ] || "$FAERING" context remove "$CONTEXT" >/dev/null 2>&1 </dev/null || true
     [ -n "$(find_context "$cluster")" ] || "$FAERING" context add "${CONTEXT:-$cluster}" "$(login_of "$1")" </dev/null || return 1
     context=$(find_context "$cluster")
     if ! "$FAERING" --context "${context#\* }" fleet list-units >/dev/null 2>&1 </dev/null; then
@@ -37,7 +42,8 @@ add_context() {
         echo "If the cluster was restored on other machines, run \"faering context remove ${context#\* }\", and then setup again."
         return 1
     fi
-    say_command faering "$context"
+    [ -z "$RESTORE" ] || select_context faering "$FAERING"
+    say_command faering "$(find_context "$cluster")"
 }
 
 # ---- the script ----
@@ -85,8 +91,10 @@ add_script_context() {
     cluster=$(on "$1" cluster | sed -n 's/^fact cluster //p')
     context=$(find_script_context "$cluster") context=${context#\* }
     # shellcheck disable=SC2046 # a list of words
-    [ "${context% complete}" != "$context" ] || FAERING_CHECKED_CLUSTER=$cluster sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-${context:-$cluster}}" \
-        "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
+    [ "${context% complete}" != "$context" ] && [ -z "$RESTORE" ] ||
+        FAERING_CHECKED_CLUSTER=$cluster sh "$SHIPPED_SCRIPT" context add "${CONTEXT:-${context:-$cluster}}" \
+            "$(login_of "$1")" $(sed "$1d" "$WORK/logins") >/dev/null || return 0
+    [ -z "$RESTORE" ] || select_context "$COMMAND" sh "$SHIPPED_SCRIPT"
     context=$(find_script_context "$cluster")
     say_command "$COMMAND" "${context% complete}"
 }
@@ -99,7 +107,10 @@ has_real_program() {
 say_how_to_deploy() {
     voter=$(lines_of voter) COMMAND=$SHIPPED_SCRIPT
     case $COMMAND in *[!A-Za-z0-9/._-]*) COMMAND=$(quote "$COMMAND") COMMAND=${COMMAND# } ;; esac
-    if grep -q '^here ' "$WORK/plan"; then
+    [ -z "$RESTORE" ] || CONTEXT=${CONTEXT:-$(on "$voter" cluster | sed -n 's/^fact cluster //p')-restored}
+    if grep -q '^here ' "$WORK/plan" && [ -n "$RESTORE" ]; then
+        say_last_command "$([ "$(id -u)" = 0 ] || printf 'sudo ')faering"
+    elif grep -q '^here ' "$WORK/plan"; then
         echo 'This computer belongs to the cluster. As root, "faering deploy" runs a Compose file on it.'
     elif has_real_program; then
         add_context "$voter" || add_script_context "$voter"

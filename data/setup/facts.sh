@@ -63,12 +63,17 @@ show_plan() {
     fi
     lines_of say
     [ -z "$DRY_RUN" ] || exit 0
-    [ -z "$YES" ] && grep -q '^changes ' "$WORK/plan" || return 0
-    [ -t 0 ] || fail "there is no terminal to ask on, so nothing was changed. --yes goes on without asking"
-    printf '\nGo on? [y/N] '
+    ! grep -q '^changes ' "$WORK/plan" || confirm 'Go on?' 'nothing was changed'
+}
+
+# Usage: confirm QUESTION OUTCOME. The outcome is what holds if the answer is no.
+confirm() {
+    [ -z "$YES" ] || return 0
+    [ -t 0 ] || fail "there is no terminal to ask on, so $2. --yes goes on without asking"
+    printf '\n%s [y/N] ' "$1"
     read -r reply || echo
     case $reply in
         [yY]*) ;;
-        *) fail "nothing was changed" ;;
+        *) fail "$2" ;;
     esac
 }

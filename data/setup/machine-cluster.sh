@@ -1,5 +1,5 @@
 #!/bin/sh
-# The steps that create a cluster, add a machine to it, and save it.
+# The steps that create or restore a cluster, add a machine to it, and save it.
 
 BACKUPS=/var/backups/faering
 
@@ -15,6 +15,44 @@ begin_arrival() {
 step_create() {
     begin_arrival init
     faering cluster init --address "$1" >/dev/null
+    rm "$CACHE/arriving"
+}
+
+# Writes the two lines of standard input, which have escapes for printf, to files that go when the step ends. $1 and $2 are the user's
+# time zone by its name and by its offset, for --at.
+receive_repository() {
+    secrets=$(mktemp -d /run/faering-setup.XXXXXX)
+    trap 'rm -rf "$secrets"' EXIT
+    trap 'exit 1' HUP INT TERM PIPE
+    cd "$secrets" || exit
+    for file in offsite.env passphrase; do
+        read -r escaped
+        # shellcheck disable=SC2059 # it has only escapes
+        printf "$escaped" >"$file"
+    done
+    if [ -f "/usr/share/zoneinfo/$1" ]; then export TZ="$1"; else export TZ="$2"; fi
+    has restic || systemctl start faering-containers.service # which runs it instead
+}
+
+step_reach() {
+    receive_repository "$@"
+    faering offsite list --env-file offsite.env >/dev/null || fail "$(uname -n) cannot read the repository."
+}
+
+# Usage: step_examine ZONE OFFSET [OPTION…]
+step_examine() {
+    receive_repository "$@"
+    shift 2
+    said=$(faering restore --check --env-file offsite.env --passphrase-file passphrase "$@") || exit
+    echo "$said" | sed 's/^/  /'
+}
+
+# It prints a token, which nobody needs, and has said all else in step_examine.
+step_restore() {
+    receive_repository "$@"
+    shift 2
+    begin_arrival restore
+    said=$(faering restore --env-file offsite.env --passphrase-file passphrase "$@" 2>&1 >/dev/null) || fail "$said"
     rm "$CACHE/arriving"
 }
 

@@ -51,7 +51,7 @@ probe_system() {
     fact disk "$(df -Pm /var/lib | awk 'NR == 2 { print $4 }')"
     [ ! -d /run/systemd/system ] || fact has systemd
     ! is_unprivileged || fact has user-namespace
-    for program in apt-get ip ss; do
+    for program in apt-get ip restic ss; do
         ! has "$program" || fact has "$program"
     done
 }
@@ -105,6 +105,7 @@ probe_cluster() {
         $3 ~ /^(leader|voter|copy|member|worker)$/ && $2 ~ /[.:]/ { print "fact listed", $1, $2, $3, $4 }'
     problems | sed -n 's/^problem \([^ ]*\)[^\t]*\t/fact problem \1 /p'
     fact state "$(cat "$TURN/state" 2>/dev/null || state_of "$(setting store.env ETCD_NAME)")"
+    ! faering store get /_faering/offsite/state/origin >/dev/null 2>&1 || fact has origin
     [ ! -d "$TURN" ] || fact has turn
     fact boot-before "$(cat "$TURN/boot" 2>/dev/null)"
 }

@@ -169,3 +169,11 @@ step_install() {
     apt_install
     rm "$CACHE/installing"
 }
+
+step_restic() {
+    lock
+    wait_for_cloud_init
+    wait_until_silent "$APT_SECONDS" 1 update_lists
+    quietly apt-get install --yes --quiet --no-install-recommends --no-remove -o "DPkg::Lock::Timeout=$APT_SECONDS" restic ||
+        echo "  apt cannot install restic here, so it will run in a container."
+}

@@ -132,10 +132,20 @@ try_tunnel() {
     faering cluster network --try || [ "$1" = warn ] || fail "The cluster runs, but its network does not work. --accept-problems goes on without it."
 }
 
-# Usage: step_show SECONDS warn|stop MACHINE… An upgrade or a reboot does not fail for a tunnel that nothing may use.
-step_show() {
+# Usage: await_cluster SECONDS warn|stop MACHINE… An upgrade or a reboot does not fail for a tunnel that nothing may use.
+await_cluster() {
     wait_until_silent "$1" 1 missing_machines "$(shift 2 && echo "$@")"
     try_tunnel "$2"
     echo
+}
+
+step_show() {
+    await_cluster "$@"
     faering status | sed '/^Units/,$d'
+}
+
+# The status of a restored cluster is full of problems, which the next command mends.
+step_list() {
+    await_cluster "$@"
+    faering machine list
 }

@@ -37,7 +37,7 @@ is_installed() {
     esac
 }
 
-# An init or join that fails takes itself back, as the last step of "faering cluster leave". If that was cut short, and the command
+# An init, restore or join that fails takes itself back, as the last step of "faering cluster leave". If that was cut short, and the command
 # was ours, the next attempt finishes it first.
 is_undoing_arrival() {
     [ -s "$CACHE/arriving" ] && grep -qs '^leave .' /etc/faering/unfinished

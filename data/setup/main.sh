@@ -1,5 +1,5 @@
 #!/bin/sh
-# "./setup" and "faering setup": makes a cluster of machines that ssh reaches, adds machines, upgrades and reboots them.
+# "./setup" and "faering setup": makes a cluster of machines that ssh reaches, adds machines, upgrades and reboots them, and restores a cluster.
 #
 # It gathers facts over ssh, has plan.awk decide, shows the plan, asks, and takes the plan's steps. It remembers no steps
 # on this computer: each run finds out what is left to do. Beside ssh and tar it uses only what every POSIX system has, and git if it is there.
@@ -18,6 +18,8 @@ FAERING=${FAERING_SETUP_PROGRAM:-faering}
 . "$SETUP_FOLDER/facts.sh"
 # shellcheck source=data/setup/steps.sh
 . "$SETUP_FOLDER/steps.sh"
+# shellcheck source=data/setup/restore.sh
+. "$SETUP_FOLDER/restore.sh"
 # shellcheck source=data/setup/context.sh
 . "$SETUP_FOLDER/context.sh"
 
@@ -52,6 +54,7 @@ read_arguments "$@"
 check_arguments
 {
     printf '0 network %s\n0 reboot %s\n0 accept %s\n0 install-only %s\n' "$NETWORK" "$REBOOT" "$ACCEPT" "$INSTALL_ONLY"
+    [ -z "$RESTORE" ] || echo '0 has restore'
     printf '0 boot %s\n0 id %s\n' "$(cat /proc/sys/kernel/random/boot_id 2>/dev/null)" "$(cat /etc/machine-id 2>/dev/null)"
     if [ -n "$PACKAGES$REPOSITORY" ]; then printf '0 folder %s\n' "$PACKAGES$REPOSITORY"; else find_source; fi
 } >>"$WORK/facts"

@@ -20,7 +20,7 @@ Options:
       --vote-only LOGIN      add a small machine that votes and runs no
                              services; can be repeated
       --install-only         install Faering on new machines and make no
-                             cluster, as for a restore
+                             cluster
       --reboot               reboot the cluster's machines, one after the other
       --wait TIME            how long a machine and its services may take to be
                              back (default: 10m)
@@ -31,6 +31,18 @@ Options:
       --dry-run              only check the machines and show the plan
   -y, --yes                  do not ask
   -h, --help                 print this help
+
+Options after the loss of all machines:
+      --restore FILE         bring the cluster back from the off-site repository
+                             that the variables in FILE name
+      --passphrase-file FILE read the backup's passphrase from the first line of
+                             FILE instead of the terminal
+      --at TIME              take nothing later than this, such as "yesterday
+                             14:00" or 3d
+      --cluster NAME         the cluster to restore, if several share the
+                             repository
+      --writer NUMBER        if two clusters have saved under one name: the one
+                             that a warning has given this number
 
 Example:
   $PROGRAM root@m1 root@m2 root@m3
@@ -75,15 +87,23 @@ set_option() {
         --vote-only) add_machine "$2" vote-only ;;
         --wait) set_wait "$2" ;;
         --context) CONTEXT=$2 ;;
+        --restore) RESTORE=$2 ;;
+        --passphrase-file) PASSPHRASE_FILE=$2 ;;
+        --at) RESTORE_AT=$2 ;;
+        --cluster) RESTORE_CLUSTER=$2 ;;
+        --writer) RESTORE_WRITER=$2 ;;
     esac
 }
 
 read_arguments() {
     COUNT=0 PACKAGES='' REPOSITORY='' REPOSITORY_KEY='' NETWORK='' INSTALL_ONLY='' REBOOT='' WAIT=600 ACCEPT='' CONTEXT='' DRY_RUN='' YES=''
+    RESTORE='' PASSPHRASE_FILE='' RESTORE_AT='' RESTORE_CLUSTER='' RESTORE_WRITER=''
     while [ $# -gt 0 ]; do
         case $1 in
             --packages=* | --repository=* | --repository-key=* | --network=* | --vote-only=* | --wait=* | --context=*) set_option "${1%%=*}" "${1#*=}" ;;
-            --packages | --repository | --repository-key | --network | --vote-only | --wait | --context)
+            --restore=* | --passphrase-file=* | --at=* | --cluster=* | --writer=*) set_option "${1%%=*}" "${1#*=}" ;;
+            --packages | --repository | --repository-key | --network | --vote-only | --wait | --context | \
+                --restore | --passphrase-file | --at | --cluster | --writer)
                 set_option "$1" "${2:-}"
                 shift
                 ;;
@@ -124,6 +144,7 @@ check_arguments() {
     fi
     [ -z "$PACKAGES" ] || [ -d "$PACKAGES" ] || refuse "--packages needs a folder with .deb files, and \"$PACKAGES\" is no folder"
     [ -z "$REPOSITORY$REPOSITORY_KEY" ] || check_repository
+    check_restore
     for program in ssh tar; do
         command -v "$program" >/dev/null || fail "this computer has no $program: install it, and run the command again"
     done

@@ -239,13 +239,38 @@ function plan_round(    m) {
 
 # ---- new machines ----
 
+# Nothing is founded before each machine has opened the repository, and the user has seen which backup it is.
+function plan_repository(    m) {
+    for (m = 1; m <= count; m++)
+        if (!is_member(m) && !is_small(m) && !has[m, "restic"] && has[m, "apt-get"]) {
+            plan(m, "install restic")
+            announce("Installing restic on " name(m) ".")
+            step("restic " m)
+        }
+    for (m = 1; m <= count; m++)
+        if (!is_member(m) && !is_small(m) && m != founder) {
+            announce("Opening the repository on " name(m) ".")
+            step("reach " m)
+        }
+    if (!founder)
+        return note("The cluster is restored already, and keeps its state.")
+    note("Setup shows the backup before it restores the cluster. Services without data then start, and the others wait for one more command.")
+    announce("Reading the backup on " name(founder) ".")
+    step("examine " founder)
+    plan(founder, "restore the cluster")
+    announce("Restoring the cluster on " name(founder) ".")
+    step("restore " founder " --address " address[founder])
+}
+
 function plan_arrivals(    m) {
     for (m = 1; m <= count; m++)
         if (installs[m] && !is_member(m)) {
             announce("Installing Faering on " name(m) ".")
             step("install " m)
         }
-    if (founder) {
+    if (restores()) {
+        plan_repository()
+    } else if (founder) {
         plan(founder, "create the cluster")
         announce("Creating the cluster on " name(founder) ".")
         step("create " founder " " address[founder])
@@ -300,7 +325,7 @@ function note_cluster(    m, i, row, members, is_named, others, rebooted) {
             "A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : "."))
     if (others != "" && turns)
         note("These machines of the cluster are not named, and stay as they are: " others ".")
-    if (founder)
+    if (founder && !restores())
         note("This makes a new cluster. To add machines to one that you have, name one of its machines, too.")
     if (members == 2 && changes && !turns && !only_installs())
         note("Two machines do not survive the loss of the one that votes. A small third one changes that: add it with --vote-only.")
@@ -379,7 +404,7 @@ END {
             print "here " m
     }
     if (voter)
-        step("show " voter (turns || fact[0, "accept"] != "" ? " warn" : " stop") names)
+        step((restores() ? "list " : "show ") voter (turns || fact[0, "accept"] != "" ? " warn" : " stop") names)
     if (!problems)
         print_plan()
 }

@@ -13,7 +13,7 @@ ACCESS_TEST='sh -c '\''if [ "$(id -u)" = 0 ]; then echo access root; elif sudo -
 ACCESS_TEST=$(printf '%s' "$ACCESS_TEST" | tr '\n' ' ')
 
 # Desktops export TERMINAL. An exported PASSWORD would also pass what is typed here on to ssh.
-unset PASSWORD TERMINAL
+unset PASSWORD TERMINAL typed
 
 login_of() {
     sed -n "$1p" "$WORK/logins"
@@ -66,15 +66,20 @@ disconnect() {
     [ ! -e "$WORK/socket-$1" ] || run_ssh "$1" '' -O exit </dev/null 2>/dev/null || true
 }
 
-# Sets PASSWORD. One machine's password is sent to another only if the user says so.
-ask_password() {
+# Sets `typed` to the answer, which the terminal does not show. It fails without a terminal.
+ask_secret() {
     (: </dev/tty) 2>/dev/null || return 1
     TERMINAL=$(stty -g </dev/tty)
     stty -echo </dev/tty
-    printf 'Password for sudo at %s%s: ' "$1" "${PASSWORD:+ (Enter for the same)}" >/dev/tty
+    printf '%s: ' "$1" >/dev/tty
     IFS= read -r typed </dev/tty || true
     restore_terminal
     echo >/dev/tty
+}
+
+# Sets PASSWORD. One machine's password is sent to another only if the user says so.
+ask_password() {
+    ask_secret "Password for sudo at $1${PASSWORD:+ (Enter for the same)}" || return 1
     PASSWORD=${typed:-${PASSWORD:-}}
 }
 

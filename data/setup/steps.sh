@@ -52,9 +52,12 @@ take_step() {
         upload) bring_packages "$target" "$@" ;;
         copy) on "$1" send | feed "$target" receive ;;
         create) check_still_free "$target" && on "$target" create "$@" ;;
+        reach) feed_repository "$target" reach ;;
+        examine) examine_backup "$target" ;;
+        restore) check_still_free "$target" && feed_repository "$target" restore "$@" ;;
         join) invitation=$(on "$1" token | sed -n 's/^fact token //p') && [ -n "$invitation" ] && shift && echo "$invitation" | feed "$target" join "$@" ;;
         reboot) reboot_machine "$target" ;;
-        check | settle | uncordon | show) on "$target" "$step" "$WAIT" "$@" ;;
+        check | settle | uncordon | show | list) on "$target" "$step" "$WAIT" "$@" ;;
         *) on "$target" "$step" "$@" ;;
     esac
 }
