@@ -142,7 +142,7 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
 
     reader.follow("backups", "Off-site backups")
     new.write("/root/offsite.env", first.read("/root/offsite.env"))
-    reader.follow("backups", "Restore everything")
+    reader.follow("backups", "Restore without setup")
     assert new.sh(LOOK) == before
     assert problems(new) == []
     wait_until("both new machines have the built image",
