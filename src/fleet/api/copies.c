@@ -191,6 +191,7 @@ static void write_title(JsonWriter *json, const Registry *registry, const Replic
         if (title.length == 0 || !volume_is_absent(namesake ? &namesake->record : NULL))
                 title = slice_from(replicas->items[0].volume);
         json_field_slice(json, "sameDataName", title);
+        json_field_string(json, "sameDataPattern", replicas->pattern);
 }
 
 static void write_replicas(JsonWriter *json, const Replicas *replicas, const char *name) {

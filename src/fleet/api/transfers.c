@@ -227,9 +227,9 @@ static int read_order(json_t *body, TransferOrder *ret, int *ret_check, Error *e
         json_error_t fault;
         int only = 0;
 
-        if (json_unpack_ex(body, &fault, JSON_STRICT, "{ss,s?s,s?s,s?s,s?s,s?b,s?b}", "kind", &kind, "name",
+        if (json_unpack_ex(body, &fault, JSON_STRICT, "{ss,s?s,s?s,s?s,s?s,s?b,s?b,s?o}", "kind", &kind, "name",
                            &order.name, "machine", &order.machine, "copy", &order.copy, "reason", &reason, "only",
-                           &only, "check", ret_check) < 0)
+                           &only, "check", ret_check, "homes", &order.homes) < 0)
                 return error_set(error, -EBADMSG, "the body is no order: %s", fault.text);
         order.only = only;
         order.kind = (TransferKind)json_word(body, "kind", transfer_kind_names, TRANSFER_KINDS);

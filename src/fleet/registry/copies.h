@@ -114,6 +114,7 @@ typedef struct TransferOrder {
         const char *name, *machine, *copy;
         CopyReason reason;
         bool only;
+        json_t *homes;  /* for instances with the same data: volume → machine; may be NULL */
         const char *by; /* who asks; may be NULL */
         WallUsec now;
         uint64_t random;

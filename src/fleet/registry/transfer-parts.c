@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/shell-word.h"
 #include "fleet/registry/same-data.h"
 #include "fleet/schedule/homes.h"
@@ -66,6 +67,8 @@ static const char *find_fixed_place(const Planning *planning, const Replica *rep
 
         if (*planning->order->machine && str_equals(replica->volume, planning->order->name))
                 return planning->order->machine;
+        if (*json_text(planning->order->homes, replica->volume))
+                return json_text(planning->order->homes, replica->volume);
         return machine && machine->present ? machine->id : NULL;
 }
 
@@ -203,7 +206,7 @@ int registry_plan_parts(const Registry *registry, const Picture *picture, const 
         replicas_foreach(&planning.replicas, replica) {
                 const char *place = find_fixed_place(&planning, replica);
 
-                r = check_replica(&planning, replica);
+                r = check_replica(&planning, replica) ?: registry_check_takes_data(registry, place ?: "", error);
                 if (r < 0)
                         return r;
                 if (place && string_list_add(&planning.taken, place) < 0)
