@@ -38,7 +38,6 @@ def one_server(person: Person) -> list[Site]:
     cluster.cancel("m1")
     cluster.names = reader.rent(1)
     reader.point_names("m2")
-    person.paste_offsite_settings("m2")
     reader.follow("one-server", "If the server is lost")
     assert "Boats" in reader.computer.ok(*categories)
     assert " m2 " in person.must("faering app ps feeds")

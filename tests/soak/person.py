@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from advice import advised, only_looks
 from guides import YES_OR_NO, GuideReader
 from journal import Promise
-from setups import HOME
 
 Done = subprocess.CompletedProcess
 
@@ -38,9 +37,6 @@ class Person:
             yield
         finally:
             self.has_script = True
-
-    def paste_offsite_settings(self, machine: str) -> None:
-        self.reader.host(machine).write("/root/offsite.env", self.reader.computer.read(f"{HOME}/offsite.env"))
 
     def type(self, command: str, machine: str = "") -> Done:
         """It begins in the home folder, here or there."""

@@ -10,6 +10,7 @@ from person import Stuck
 from setups import CLONE
 
 VOLUME = re.compile(r"\b[a-z-]+(?:_\w+|\.folder)")
+PLANNED_COPY = re.compile(r"(\S+) +\S+ +(\d+-\d+-\d+ \d+:\d+:\d+)  ")  # a row in the plan of a restore
 
 
 class Upkeep:
@@ -139,21 +140,16 @@ class Upkeep:
         self.person.must("faering offsite run")  # as it would within the hour
         self.cut_power(*old)
         self.cluster.cancel(*old)
-        first, *others = new = self.rent(len(old))
-        self.person.seat = first
-        self.setup(new, "--install-only")
-        self.person.paste_offsite_settings(first)
-        self.person.must("faering offsite fetch cluster.backup --env-file offsite.env", first)
-        said = self.person.must("faering restore cluster.backup", first)
-        for name in others:
-            self.person.follow(self.person.advice_in(said, "cluster join")[0], name)
+        new = self.rent(len(old))
+        self.person.seat = new[0]
+        said = self.setup(new, "--restore ~/offsite.env")
         self.cluster.names = new
-        self.reader.point_names("shared" if self.reader.door == "shared" else first)
-        said = self.person.must("faering offsite restore", first)
-        self.setup(new)  # for the context
-        self.person.must("faering volume forget")
-        self.recover_as_advised(self.person.advice_in(said, "volume recover"))
-        self.person.must("faering offsite run")
+        self.reader.point_names("shared" if self.reader.door == "shared" else new[0])
+        said = self.person.follow(self.person.advice_in(said, "offsite restore --all")[0])
+        for volume, copied in PLANNED_COPY.findall(said):
+            self.inspection.went_back(f"copy of {copied}", VOLUME.findall(volume))
+        self.repeat_migrations(said)
+        self.person.follow(self.person.advice_in(said, "offsite run")[0])
         for site in self.visitors.sites:
             del site.history[:-1]  # only the current version's images are off-site
 
