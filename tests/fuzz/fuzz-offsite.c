@@ -25,8 +25,13 @@ static void check_snapshots(const json_t *snapshots) {
 }
 
 static void check_notes(const char *value) {
-        static const char *const keys[] = {OFFSITE_SETTINGS_KEY, OFFSITE_REQUEST_KEY, OFFSITE_CLUSTER_KEY,
-                                           OFFSITE_MACHINE_KEYS "/id/" OFFSITE_NOTE_NAME};
+        static const char *const keys[] = {OFFSITE_SETTINGS_KEY,
+                                           OFFSITE_REQUEST_KEY,
+                                           OFFSITE_CLUSTER_KEY,
+                                           OFFSITE_MACHINE_KEYS "/id/" OFFSITE_NOTE_NAME,
+                                           OFFSITE_ORIGIN_KEY,
+                                           OFFSITE_ERRAND_KEYS "/id",
+                                           OFFSITE_MACHINE_KEYS "/id/" OFFSITE_ANSWER_NAME};
         json_auto_t *notes = json_object(), *problems = json_array(), *remarks = json_array();
         const json_t *settings, *check;
         CheckPart part;

@@ -19,6 +19,7 @@
 
 #define OUTAGE (120 * USEC_PER_SEC)  /* a voter may reboot meanwhile */
 #define ANSWERS (120 * USEC_PER_SEC) /* for the machines to say what they have of the volumes */
+#define TELL_EVERY (60 * USEC_PER_SEC)
 
 static void restoring_deinit(Restoring *restoring) {
         restore_plan_deinit(&restoring->plan);
@@ -306,10 +307,26 @@ static int begin_fetching(Restoring *restoring, RestorePart *part) {
         return restore_send(restoring, part->holder, ERRAND_COPY, json_pack("{s:O}", "snapshot", part->source));
 }
 
-static int follow_fetching(Restoring *restoring, RestorePart *part) {
+static void tell_of_errand(const Restoring *restoring, const char *machine, const char *what) {
+        const bool answers = errand_find_answer(restoring->reading->offsite.notes, machine);
+
+        ui_remark(fleet_ui(restoring->group), "  %s: %s %s\n", what, fleet_machine_label(machine).text,
+                  answers ? "is still fetching" : "does not answer");
+}
+
+static void tell_of_transfer(const Restoring *restoring, const json_t *transfer, const char *what) {
+        _cleanup_buffer_ Buffer progress = BUFFER_INIT;
+
+        fleet_transfer_progress(transfer, &progress);
+        ui_remark(fleet_ui(restoring->group), "  %s: %s\n", what, text_of(&progress));
+}
+
+static int follow_fetching(Restoring *restoring, RestorePart *part, bool tells) {
         json_auto_t *answer = NULL;
         const int code = restore_take_answer(restoring, part->holder, &answer);
 
+        if (code == 0 && !answer && tells)
+                tell_of_errand(restoring, part->holder, part->volumes.items[0]);
         if (code != 0 || !answer)
                 return code;
         if (json_object_get(answer, "failure")) {
@@ -323,11 +340,13 @@ static int follow_fetching(Restoring *restoring, RestorePart *part) {
         return part->copy ? 0 : out_of_memory(restoring);
 }
 
-static int follow_images(Restoring *restoring) {
+static int follow_images(Restoring *restoring, bool tells) {
         RestorePlan *plan = &restoring->plan;
         json_auto_t *answer = NULL;
         const int code = restore_take_answer(restoring, plan->loader, &answer);
 
+        if (code == 0 && !answer && tells)
+                tell_of_errand(restoring, plan->loader, "images");
         if (code != 0 || !answer)
                 return code;
         plan->images = json_object_get(answer, "failure") ? PART_FAILED : PART_DONE;
@@ -338,11 +357,15 @@ static int follow_images(Restoring *restoring) {
         return 0;
 }
 
-static bool is_leader(const RestorePlan *plan, const RestorePart *part) {
-        restore_foreach (plan, other)
-                if (other->leader == part)
-                        return true;
-        return false;
+/* The homes of all instances with the part's data. NULL without memory. */
+static json_t *list_homes(const RestorePlan *plan, const RestorePart *leader) {
+        json_auto_t *homes = json_object();
+
+        restore_foreach (plan, part)
+                for (size_t i = 0; (part->leader ?: part) == leader && i < part->volumes.length; i++)
+                        if (json_object_set_new(homes, part->volumes.items[i], json_string(part->home)) < 0)
+                                return NULL;
+        return take_ptr(homes);
 }
 
 static bool is_inside_another(const RestorePart *part, const char *name) {
@@ -369,14 +392,16 @@ static int check_still_awaited(Restoring *restoring, const RestorePart *leader) 
 
 /* The other volumes of a copy may have newer data, so a part that is not whole needs an order for each of its own. */
 static int order_recovery(Restoring *restoring, const RestorePart *part, json_t *ids) {
-        const char *home = is_leader(&restoring->plan, part) ? NULL : part->home;
+        json_auto_t *homes = list_homes(&restoring->plan, part);
 
+        if (!homes)
+                return out_of_memory(restoring);
         if (check_still_awaited(restoring, part) != 0)
                 return CLI_FAILED;
         for (size_t i = 0; i < (part->is_whole ? 1 : part->volumes.length); i++) {
                 json_auto_t *order =
-                        json_pack("{s:s, s:s, s:s, s:s*, s:b}", "kind", "recover", "name", part->volumes.items[i],
-                                  "copy", part->copy, "machine", home, "only", !part->is_whole);
+                        json_pack("{s:s, s:s, s:s, s:s, s:O, s:b}", "kind", "recover", "name", part->volumes.items[i],
+                                  "copy", part->copy, "machine", part->home, "homes", homes, "only", !part->is_whole);
                 json_auto_t *transfer = NULL;
 
                 if (!part->is_whole && is_inside_another(part, part->volumes.items[i]))
@@ -407,7 +432,7 @@ static void say_recovered(const json_t *transfer) {
 }
 
 /* Takes the first transfer off the part's list once it has ended. */
-static int follow_recovery(Restoring *restoring, RestorePart *part) {
+static int follow_recovery(Restoring *restoring, RestorePart *part, bool tells) {
         json_t *ids = json_object_get(restoring->transfers, part->volumes.items[0]);
         FleetGroup *group = restoring->group;
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -418,8 +443,11 @@ static int follow_recovery(Restoring *restoring, RestorePart *part) {
         if (r < 0)
                 return fleet_check(group, r);
         transfer = answer.status == 404 ? NULL : answer.json;
-        if (transfer && !fleet_transfer_is_finished(transfer))
+        if (transfer && !fleet_transfer_is_finished(transfer)) {
+                if (tells)
+                        tell_of_transfer(restoring, transfer, part->volumes.items[0]);
                 return 0;
+        }
         if (!transfer || fleet_transfer_has_failed(transfer)) {
                 fleet_complain(group, "the recovery of %s has failed: %s", part->volumes.items[0],
                                transfer ? json_text(transfer, "problem") : "its record is gone");
@@ -440,17 +468,20 @@ static int follow_recovery(Restoring *restoring, RestorePart *part) {
 }
 
 static int follow_work(Restoring *restoring) {
+        const bool tells = clock_monotonic() >= restoring->told + TELL_EVERY;
         int code = restore_await_news(restoring);
 
+        if (tells)
+                restoring->told = clock_monotonic();
         if (code == 0 && restoring->plan.images == PART_FETCHING)
-                code = follow_images(restoring);
+                code = follow_images(restoring, tells);
         restore_foreach (&restoring->plan, part) {
                 if (code != 0)
                         break;
                 if (part->state == PART_FETCHING)
-                        code = follow_fetching(restoring, part);
+                        code = follow_fetching(restoring, part, tells);
                 else if (part->state == PART_RECOVERING)
-                        code = follow_recovery(restoring, part);
+                        code = follow_recovery(restoring, part, tells);
         }
         return code;
 }
@@ -458,6 +489,7 @@ static int follow_work(Restoring *restoring) {
 static int take_steps(Restoring *restoring) {
         RestorePlan *plan = &restoring->plan;
 
+        restoring->told = clock_monotonic();
         for (int code = 0;;) {
                 const RestoreStep step = restore_plan_next(plan);
 

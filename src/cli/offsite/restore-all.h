@@ -17,7 +17,8 @@ typedef struct Restoring {
         OffsiteReading *reading; /* borrowed */
         json_t *origin;          /* the value of OFFSITE_ORIGIN_KEY, as this run will write it */
         json_t *units;           /* of /fleet/v1/units */
-        json_t *members;         /* ID → name of each machine of the restored cluster */
+        Usec told;               /* when the user has last heard of the work that is under way */
+        json_t *members;         /* ID → "name" and "isVoter" of each machine of the restored cluster */
         RestoreFacts facts;      /* their JSON is owned here */
         RestorePlan plan;
         json_t *transfers; /* the first volume of a part → the IDs of its recoveries */

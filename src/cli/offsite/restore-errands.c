@@ -205,7 +205,7 @@ static int await_earlier_errand(Restoring *restoring, const char *machine) {
         return await_answer(restoring, machine, &answer);
 }
 
-/* *ret_reader is a machine that can read the repository. */
+/* *ret_reader is a voter that can read the repository. */
 static int look_at_machines(Restoring *restoring, const StringList *ids, json_t *volumes, const char **ret_reader) {
         const char *reader = NULL;
 
@@ -213,21 +213,24 @@ static int look_at_machines(Restoring *restoring, const StringList *ids, json_t 
                 if (restore_send(restoring, ids->items[i], ERRAND_LOOK, json_pack("{s:O}", "volumes", volumes)) != 0)
                         return CLI_FAILED;
         for (size_t i = 0; i < ids->length; i++) {
+                const bool is_voter = json_flag(json_object_get(restoring->members, ids->items[i]), "isVoter");
                 json_auto_t *answer = NULL;
 
                 if (await_answer(restoring, ids->items[i], &answer) != 0)
                         return CLI_FAILED;
+                if (!is_voter && json_object_set(answer, "isWorker", json_true()) < 0)
+                        return fleet_check(restoring->group, -ENOMEM);
                 if (json_object_get(answer, "failure"))
                         fleet_complain(restoring->group, "warning: %s cannot read the repository: %s",
                                        fleet_machine_label(ids->items[i]).text, json_text(answer, "failure"));
-                else
+                else if (is_voter)
                         reader = reader ?: ids->items[i];
                 if (json_object_get(answer, "disks") &&
                     json_object_set(restoring->facts.looks, ids->items[i], answer) < 0)
                         return fleet_check(restoring->group, -ENOMEM);
         }
         if (!reader)
-                return fleet_fail(restoring->group, "no machine can read the repository, so nothing was changed.%s",
+                return fleet_fail(restoring->group, "no voter can read the repository, so nothing was changed.%s",
                                   restoring->reading->env_file
                                           ? ""
                                           : " If its place or its credentials have changed, add --env-file");

@@ -10,6 +10,7 @@
 #include "cluster/rules/keys.h"
 #include "data/offsite/schedule.h"
 #include "data/offsite/settings.h"
+#include "fleet/unit/same-data.h"
 
 enum { RETRY_SEC = 600, FLEET_SEC = 5 };
 
@@ -171,10 +172,10 @@ bool offsite_is_paused(const json_t *notes) {
 
 /* Whether the names include the volume, or one that holds the same data. */
 static bool is_listed(const json_t *names, const json_t *volume) {
-        const json_t *others = json_object_get(volume, "sameData");
+        const char *pattern = json_text(volume, "sameDataPattern");
 
-        for (size_t i = 0; i < json_array_size(others); i++)
-                if (json_has_text(names, json_item(others, i)))
+        for (size_t i = 0; *pattern && i < json_array_size(names); i++)
+                if (same_data_fits(pattern, json_item(names, i)))
                         return true;
         return json_has_text(names, json_text(volume, "name"));
 }

@@ -7,6 +7,7 @@
 #include "app/model/pairs.h"
 #include "base/json.h"
 #include "client/fleet/copies.h"
+#include "client/fleet/same-data.h"
 #include "client/fleet/volumes.h"
 #include "data/offsite/snapshots.h"
 
@@ -90,18 +91,14 @@ static bool has_other_data(const RestoreFacts *facts, const json_t *volume) {
         return json_array_size(json_object_get(volume, "dataOn")) > 0;
 }
 
-static bool is_in_source(const json_t *source, const char *volume) {
-        return json_object_get(json_object_get(source, "volumes"), volume);
-}
-
-/* The volumes of one copy share a part. Those that only hold the same data share one if they have a user in common. */
+/* The volumes of one copy share a part. If several instances hold that data, each has a part of its own. */
 static RestorePart *find_part(const RestorePlan *plan, const json_t *volume, const json_t *source) {
-        const bool is_copied = is_in_source(source, json_text(volume, "name"));
+        const char *user = json_item(json_object_get(volume, "users"), 0);
 
         restore_foreach (plan, part)
                 if (part->source && str_equals(id_of(part->source), id_of(source)) &&
-                    is_in_source(source, part->volumes.items[0]) == is_copied &&
-                    (is_copied || string_list_contains(&part->users, json_item(json_object_get(volume, "users"), 0))))
+                    part->has_same_data == volume_has_same_data(volume) &&
+                    (!part->has_same_data || string_list_contains(&part->users, user)))
                         return part;
         return NULL;
 }
@@ -109,6 +106,7 @@ static RestorePart *find_part(const RestorePlan *plan, const json_t *volume, con
 static int begin_part(RestorePart *part, const json_t *volume, const json_t *source, Hindrance hindrance) {
         *part = (RestorePart){.application = "",
                               .needs = json_int(volume, "fewestNeeds"),
+                              .has_same_data = volume_has_same_data(volume),
                               .source = source,
                               .at_msec = json_amount(source, "at"),
                               .bytes = json_amount(source, "bytes"),
@@ -153,15 +151,14 @@ static void find_leaders(RestorePlan *plan) {
                 if (!part->source)
                         continue;
                 part->is_whole = json_object_size(json_object_get(part->source, "volumes")) == part->volumes.length;
-                restore_foreach (plan, other)
-                        if (other->source && str_equals(id_of(other->source), id_of(part->source)) &&
-                            !is_in_source(part->source, part->volumes.items[0]) &&
-                            is_in_source(other->source, other->volumes.items[0]))
+                for (RestorePart *other = plan->parts; other < part && part->has_same_data && !part->leader; other++)
+                        if (other->source && other->has_same_data &&
+                            str_equals(id_of(other->source), id_of(part->source)))
                                 part->leader = other;
         }
 }
 
-/* Of the machines that can read the repository, the one that keeps the most room. */
+/* Of the voters that can read the repository, the one that keeps the most room. */
 static const char *choose_loader(const RestoreFacts *facts, const RestorePlan *plan) {
         const char *best = NULL, *machine;
         uint64_t most = 0;
@@ -174,7 +171,7 @@ static const char *choose_loader(const RestoreFacts *facts, const RestorePlan *p
                 restore_foreach (plan, part)
                         if (part->home && str_equals(part->home, machine))
                                 room -= min_of(room, part->bytes);
-                if (json_object_get(look, "failure") || (best && room <= most))
+                if (json_object_get(look, "failure") || json_flag(look, "isWorker") || (best && room <= most))
                         continue;
                 best = machine;
                 most = room;

@@ -34,6 +34,7 @@ struct RestorePart {
         StringList volumes, users;
         const char *application; /* "" for the volumes of other units, or of none */
         bool is_wanted;          /* one of its users is meant to run */
+        bool has_same_data;      /* as other instances of its service */
         json_int_t needs;        /* fleet's "fewestNeeds" */
 
         const json_t *source; /* a snapshot, or a copy that the cluster has; NULL: there is neither */
@@ -79,7 +80,7 @@ typedef struct RestoreFacts {
         json_t *units;     /* unit → {"application": NAME, "launched": BOOL} */
         json_t *previews;  /* the names of such applications */
         json_t *snapshots; /* volume → its snapshot, with "bytes" */
-        json_t *looks;     /* machine's ID → its answer to ERRAND_LOOK */
+        json_t *looks;     /* machine's ID → its answer to ERRAND_LOOK, and "isWorker" */
         int64_t at;        /* no copy is taken that is later, in seconds since 1970 */
         bool has_writer;   /* the user wants one writer's snapshots, and no other copy */
         bool has_images;   /* an earlier run has loaded them */

@@ -10,11 +10,13 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "client/fleet/copies.h"
+#include "client/fleet/same-data.h"
 #include "client/fleet/volumes.h"
 #include "data/offsite/offsite.h"
 #include "data/offsite/snapshots.h"
 #include "data/offsite/unlocked.h"
 #include "data/offsite/writers.h"
+#include "fleet/unit/same-data.h"
 #include "os/file.h"
 
 enum { NOTICE_SEC = 30, LOOK_MSEC = 250 };
@@ -183,17 +185,29 @@ static int choose(const OffsiteReading *reading, const char *volume, json_t *cho
 }
 
 /* Volumes that hold the same data are lost only if all of them are. */
-static bool is_lost(json_t *all, const json_t *volume) {
-        const json_t *others = json_object_get(volume, "sameData");
+static bool is_lost(const json_t *volume) {
+        return volume && !str_equals(json_text(volume, "state"), "ready") && !json_flag(volume, "readyElsewhere");
+}
 
-        for (size_t i = 0; i < json_array_size(others); i++)
-                if (str_equals(json_text(fleet_find_volume(all, json_item(others, i)), "state"), "ready"))
-                        return false;
-        return volume && !str_equals(json_text(volume, "state"), "ready");
+/* Volumes with the same data also have a name in common. */
+static int resolve_titles(OffsiteReading *reading, json_t *all) {
+        for (size_t i = 0; i < reading->arguments.length; i++) {
+                char **name = &reading->arguments.items[i], *own;
+                const json_t *volume = fleet_find_volume(all, *name) ? NULL : volume_find_by_title(all, *name);
+
+                if (!volume)
+                        continue;
+                own = strdup(json_text(volume, "name"));
+                if (!own)
+                        return -ENOMEM;
+                free(*name);
+                *name = own;
+        }
+        return 0;
 }
 
 /* Without names, it takes the volumes whose data the cluster lacks and still needs. */
-static int choose_copies(const OffsiteReading *reading, json_t *all, json_t *chosen, Error *error) {
+static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
         json_auto_t *volumes = fleet_sort_volumes(all), *ended = NULL;
         Error ignored = ERROR_NONE;
         const json_t *volume;
@@ -214,7 +228,7 @@ static int choose_copies(const OffsiteReading *reading, json_t *all, json_t *cho
                                 reading->when || reading->writer ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : volumes, i, volume) {
-                if (!is_lost(all, volume) || json_object_get(ended, json_text(volume, "name")))
+                if (!is_lost(volume) || json_object_get(ended, json_text(volume, "name")))
                         continue;
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
@@ -225,14 +239,27 @@ static int choose_copies(const OffsiteReading *reading, json_t *all, json_t *cho
         return 0;
 }
 
+/* The cluster's entry for a name in a copy: that volume, or one with the same data if its instance is gone. NULL: none. */
+static json_t *find_named(json_t *all, const char *name) {
+        json_t *volume = fleet_find_volume(all, name);
+        size_t i;
+
+        if (volume)
+                return volume;
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (volume_has_same_data(volume) && same_data_fits(json_text(volume, "sameDataPattern"), name))
+                        return volume;
+        return NULL;
+}
+
 /* The cluster's entry for one of the snapshot's volumes, or NULL. */
 static json_t *find_volume(json_t *all, const json_t *snapshot) {
         const json_t *value;
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
-                if (fleet_find_volume(all, name))
-                        return fleet_find_volume(all, name);
+                if (find_named(all, name))
+                        return find_named(all, name);
         return NULL;
 }
 
@@ -248,7 +275,7 @@ static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
 static bool continues_history(json_t *all, const json_t *snapshot) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return is_lost(all, volume) && json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
+        return is_lost(volume) && json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
 }
 
 /* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
@@ -258,7 +285,7 @@ static int set_aside(json_t *manifest, json_t *all, const char *id, Error *error
         const char *name;
 
         json_object_foreach (volumes, name, generation)
-                if (!fleet_find_volume(all, name))
+                if (!find_named(all, name))
                         (void)json_integer_set(generation, clock_wall() / (WallUsec)USEC_PER_MSEC);
         if (json_object_update_new(manifest, json_pack("{s:s, s:s}", "id", id, "reason", "set-aside")) < 0 ||
             !(text = json_dumps(manifest, JSON_COMPACT)))
@@ -322,8 +349,8 @@ static int wait_until_listed(FleetClient *fleet, const json_t *snapshot, const c
 }
 
 /* The cluster's copy from which a lost volume would lose less than from the snapshot, or NULL. Borrowed. */
-static const json_t *find_newer(json_t *all, const json_t *volume, const json_t *snapshot) {
-        if (!is_lost(all, volume))
+static const json_t *find_newer(const json_t *volume, const json_t *snapshot) {
+        if (!is_lost(volume))
                 return NULL;
         return copies_find_newer(volume, json_text(snapshot, "copy"), json_int(snapshot, "at") * 1000);
 }
@@ -338,19 +365,18 @@ static bool is_needed(const OffsiteReading *reading, json_t *all, const json_t *
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
-                if (is_lost(all, fleet_find_volume(all, name)) &&
-                    !find_newer(all, fleet_find_volume(all, name), snapshot))
+                if (is_lost(find_named(all, name)) && !find_newer(find_named(all, name), snapshot))
                         return true;
         return reading->arguments.length > 0 || has_picked(reading);
 }
 
-static int say_command(const Ui *ui, json_t *all, const json_t *volume, const char *name, const char *id) {
+static int say_command(const Ui *ui, const json_t *volume, const char *name, const char *id) {
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
-        if (shell_quote_if_needed(name, &word) < 0)
+        if (shell_quote_if_needed(volume ? json_text(volume, "name") : name, &word) < 0)
                 return -ENOMEM;
-        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost(all, volume) ? "recover" : "rewind", text_of(&word),
-               is_lost(all, volume) ? "--from" : "--to", id, volume ? "" : " --only");
+        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost(volume) ? "recover" : "rewind", text_of(&word),
+               is_lost(volume) ? "--from" : "--to", id, volume ? "" : " --only");
         return 0;
 }
 
@@ -374,16 +400,16 @@ static int advise_on_snapshot(const OffsiteReading *reading, json_t *all, const 
         size_t count = 0;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
-                const json_t *volume = fleet_find_volume(all, name);
+                const json_t *volume = find_named(all, name);
 
                 if (!is_wanted(reading, volume, name) || (volume && has_group))
                         continue;
-                if (find_newer(all, volume, snapshot) && !has_picked(reading))
+                if (find_newer(volume, snapshot) && !has_picked(reading))
                         continue;
                 has_group |= volume != NULL;
                 if (count++ == 0)
                         ui_say(ui, " To start from it:\n");
-                if (say_command(ui, all, volume, name, id) < 0)
+                if (say_command(ui, volume, name, id) < 0)
                         return -ENOMEM;
         }
         if (count == 0)
@@ -399,7 +425,7 @@ static int advise_on_newer(const OffsiteReading *reading, json_t *all, const jso
         const char *name;
 
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
-                const json_t *volume = fleet_find_volume(all, name), *newer = find_newer(all, volume, snapshot);
+                const json_t *volume = find_named(all, name), *newer = find_newer(volume, snapshot);
                 const char *id = json_text(newer, "id");
 
                 if (!newer || !is_wanted(reading, volume, name) || string_list_contains(&named, id))
@@ -409,7 +435,7 @@ static int advise_on_newer(const OffsiteReading *reading, json_t *all, const jso
                 ui_say(ui, "The cluster has a newer copy of %s from %s, which is %s old.%s\n", name,
                        copies_time(newer).text, copies_age(newer).text,
                        has_picked(reading) ? "" : " To start from it:");
-                if (!has_picked(reading) && say_command(ui, all, volume, name, id) < 0)
+                if (!has_picked(reading) && say_command(ui, volume, name, id) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -580,7 +606,10 @@ int offsite_restore(OffsiteReading *reading, Error *error) {
         r = offsite_read_one_cluster(reading, error) ?: offsite_check_newest(reading, error);
         if (r < 0)
                 return r;
-        r = offsite_read_volumes(reading, &all, error) ?: choose_copies(reading, all, chosen, error);
+        r = offsite_read_volumes(reading, &all, error);
+        if (r < 0)
+                return r;
+        r = resolve_titles(reading, all) ?: choose_copies(reading, all, chosen, error);
         if (r < 0)
                 return r;
         r = offsite_stage_open(&stage, error);

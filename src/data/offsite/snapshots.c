@@ -9,6 +9,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "fleet/unit/same-data.h"
 #include "net/url.h"
 
 #define HEX_DIGITS "0123456789abcdef"
@@ -176,21 +177,32 @@ bool snapshot_matches(const json_t *snapshot, const char *kind, const char *name
                json_has_text(json_object_get(snapshot, "sameData"), name);
 }
 
+static bool has_pattern(const json_t *snapshot, const char *pattern) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value)
+                if (same_data_fits(pattern, name))
+                        return true;
+        return false;
+}
+
 int snapshots_add_same_data(json_t *snapshots, const json_t *volumes) {
         const json_t *volume;
         json_t *snapshot;
         size_t i, k;
 
         json_array_foreach (volumes, i, volume) {
-                json_t *names = json_object_get(volume, "sameData");
+                const char *pattern = json_text(volume, "sameDataPattern");
 
-                json_array_foreach (names ? snapshots : NULL, k, snapshot) {
-                        if (!json_object_get(json_object_get(snapshot, "volumes"), json_text(volume, "name")))
+                json_array_foreach (*pattern ? snapshots : NULL, k, snapshot) {
+                        if (!has_pattern(snapshot, pattern))
                                 continue;
                         if (!json_object_get(snapshot, "sameData") &&
                             json_object_set_new(snapshot, "sameData", json_array()) < 0)
                                 return -ENOMEM;
-                        if (json_array_extend(json_object_get(snapshot, "sameData"), names) < 0)
+                        if (json_array_append(json_object_get(snapshot, "sameData"), json_object_get(volume, "name")) <
+                            0)
                                 return -ENOMEM;
                 }
         }

@@ -31,7 +31,7 @@ void snapshots_of_cluster(json_t *snapshots, const char *cluster);
 bool snapshot_matches(const json_t *snapshot, const char *kind, const char *name);
 
 /*
- * Of volumes that hold the same data, only one is copied. This makes its snapshots match the names of all of them, by giving
+ * Of volumes that hold the same data, only one is copied, and its instance may be gone by now. This makes its snapshots match the names of all of them, by giving
  * them "sameData". `volumes` is fleet's list. -ENOMEM.
  */
 int snapshots_add_same_data(json_t *snapshots, const json_t *volumes);

@@ -418,8 +418,19 @@ static void test_an_interval_is_shown_as_it_is_typed(void **state) {
         }
 }
 
+static void test_the_notes_of_one_volume_count_for_all_with_its_data(void **state) {
+        json_auto_t *notes = json_pack("{s:{}, s:{s:[s]}}", "settings", "restored", "volumes", "db2");
+        json_auto_t *volume = json_pack("{s:s}", "name", "db1");
+
+        (void)state;
+        assert_false(offsite_may_have_saved(notes, volume));
+        assert_int_equal(json_object_set_new(volume, "sameDataPattern", json_string("db*")), 0);
+        assert_true(offsite_may_have_saved(notes, volume));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_the_notes_of_one_volume_count_for_all_with_its_data),
                 cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
                 cmocka_unit_test(test_secrets_are_taken_out_of_messages),
                 cmocka_unit_test(test_no_piece_of_a_password_stays_in_a_message),

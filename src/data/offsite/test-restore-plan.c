@@ -334,26 +334,27 @@ static void test_the_cluster_has_a_fetched_or_a_newer_copy(void **state) {
 }
 
 static void test_volumes_with_the_same_data_take_one_copy_and_one_order(void **state) {
+        static const char *const names[] = {"db1", "db2", "db3"};
         World *world = *state;
 
         add_machine(world, "m1", 100);
         add_machine(world, "m2", 100);
-        add_volume(world, "a", "{'sameData':['a','b','c']}", "{'apart':'x'}");
-        add_volume(world, "b", "{'sameData':['a','b','c']}", "{'apart':'x'}");
-        add_volume(world, "c", "{'sameData':['a','b','c']}", "{'apart':'x'}");
-        add_snapshot(world, "newest", 10, "{'b':1}");
-        add_snapshot(world, "older", 10, "{'a':1}");
-        assert_string_equal(make_plan(world), "a no machine; b no machine; c no machine");
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                add_volume(world, names[i], "{'sameData':['db1','db2','db3'],'sameDataPattern':'db*'}",
+                           "{'apart':'x'}");
+        add_snapshot(world, "newest", 10, "{'db4':1}");
+        add_snapshot(world, "older", 10, "{'db1':1}");
+        assert_string_equal(make_plan(world), "db1 no machine; db2 no machine; db3 no machine");
         add_machine(world, "m3", 100);
-        assert_string_equal(make_plan(world), "a m1; b m2; c m3");
-        assert_string_equal(take_steps(world), "fetch b, wait");
-        assert_string_equal(json_text(world->plan.parts[1].source, "copy"), "newest");
-        world->plan.parts[1].state = PART_FETCHED;
-        assert_string_equal(take_steps(world), "recover b, wait");
-        world->plan.parts[1].state = PART_DONE;
+        assert_string_equal(make_plan(world), "db1 m1; db2 m2; db3 m3");
+        assert_string_equal(take_steps(world), "fetch db1, wait");
+        assert_string_equal(json_text(world->plan.parts[0].source, "copy"), "newest");
+        world->plan.parts[0].state = PART_FETCHED;
+        assert_string_equal(take_steps(world), "recover db1, wait");
+        world->plan.parts[0].state = PART_DONE;
         assert_string_equal(take_steps(world), "finish");
         (void)json_object_del(json_array_get(json_object_get(world->facts.all, "volumes"), 0), "earlierEpoch");
-        assert_string_equal(make_plan(world), "b other data; c other data");
+        assert_string_equal(make_plan(world), "db2 other data; db3 other data");
 }
 
 static void test_a_client_waits_for_its_database_and_all_for_the_images(void **state) {

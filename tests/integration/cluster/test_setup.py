@@ -89,6 +89,17 @@ def test_only_installing_makes_no_cluster_and_touches_none() -> None:
         assert "is for new machines" in Plan(fresh(1), other, here=here).problems
 
 
+def test_a_restore_tries_the_repository_everywhere_before_it_makes_a_cluster() -> None:
+    here, kinds = [*CLONE, "has restore"], ("restic", "reach", "examine", "create", "restore", "join", "show", "list")
+    assert Plan(fresh(1), fresh(2, "has restic"), fresh(3, "wish vote-only"), here=here).only(*kinds) == [
+        "restic 1", "reach 2", "examine 1", "restore 1 --address 10.0.0.1", "join 2 1 --address 10.0.0.2", "join 3 1 --address 10.0.0.3 --vote-only",
+        "list 1 stop m1 m2 m3"]
+    assert Plan(fresh(1), member(2, "unfinished restore"), here=here).only("restore") == ["restore 2 --address 10.0.0.2"]
+    assert Plan(member(1, "has origin"), fresh(4), here=here).only(*kinds) == ["restic 2", "reach 2", "join 2 1 --address 10.0.0.4", "list 1 stop m1 m4"]
+    for other in (member(2), fresh(2, "unfinished init")):
+        assert "is for machines without one" in Plan(fresh(4), other, here=here).problems
+
+
 def test_a_worker_gives_its_packages_to_nobody() -> None:
     worker = member(2, "kept 0.4.0 11 abcdef12", "memory 64000", is_worker=True)
     assert Plan(member(1, "architecture arm64"), worker, fresh(4)).only("build", "copy") == ["build 3"]
@@ -231,6 +242,9 @@ MISTAKES = [([], "name the machines"), (["-i", "key", "a"], "~/.ssh/config"), ([
             (["a", "--network"], "needs a value"), (["a", "--network=a b"], "a range such as"), (["a", "--wait", "soon"], "such as 90s"),
             (["a", "--packages", "nowhere"], "no folder"), (["a", "--context", "../x"], "name of a context"), (["--vote-only=a b"], "not a login"),
             (["a", "--install-only", "--reboot"], "makes no cluster"), (["--vote-only=a", "--install-only"], "makes no cluster"),
+            (["a", "--at", "3d"], "need --restore"), (["a", "--restore", "."], "cannot be read"), (["a", "--restore=/dev/null"], "is empty"),
+            (["a", "--restore=/dev/zero"], "too large"), (["a", "--restore=x", "--reboot"], "takes no"),
+            (["a", "--restore", ROOT / "setup", "--passphrase-file=x"], "cannot be read"),
             (["a", "--repository=http://r"], "go together"), (["a", "--repository-key=k"], "go together"), (["a", "--repository=r", "--packages=."], "either"),
             *((["a", "--repository", url, "--repository-key", key], text) for url, key, text in (
                 ("out/apt", "k", "use --packages"), ("http://r ./\ndeb x", "k", "special characters"), ("https://u:p@r", "k", "auth.conf.d"),

@@ -91,6 +91,7 @@ class Survivor(HostsReader):
             again = self.hosts[2].ok("faering", "offsite", "restore")
             assert "was not read" in again and "volume recover" in again and "Restored" not in again
             assert "shop_rows" in json.loads(self.hosts[2].ok("faering", "store", "get", "/_faering/offsite/state/restored"))["volumes"]
+            assert re.search(r"^shop +shop_rows .* m3$", self.hosts[2].ok("faering", "offsite", "restore", "--all", "--dry-run"), re.M)
             said = on_screen(self.hosts[2], "volume confirm shop_rows")
             assert "volume recover shop_rows" in said and "offsite" not in said, said
             wait_until("the volume advises the recovery", lambda: '"faering volume recover shop_rows"' in volumes(self.hosts[2])["shop_rows"]["why"])

@@ -7,12 +7,15 @@ import json
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from hosts import Host, Hosts, wait_until
 from pages import HostsReader
-from setups import Terminal, needs_ssh, prepare_computer
+from released_build import LAST_RELEASE, boot_build, build_release
+from setups import HOME, Terminal, needs_ssh, prepare_computer
 
 pytestmark = [*needs_ssh, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
 
@@ -43,6 +46,7 @@ SHOP = {"db": with_data() | {"volumes": ["rows:/data"]},
         "migrate": service("exit", depends_on={"db": {"condition": "service_healthy"}}, healthcheck={"disable": True}),
         "web": with_data(depends_on={"migrate": {"condition": "service_completed_successfully"}}) | {"volumes": ["uploads:/data"]}}
 TRIO = {"node": with_data({"apart": "node"}, deploy={"replicas": 3}) | {"volumes": ["/data"]}}
+REPLICATED = {"db": with_data({"apart": "db", "same_data": True}, deploy={"replicas": 3}) | {"volumes": ["/data"]}}
 
 
 class Site:
@@ -50,16 +54,8 @@ class Site:
 
     def __init__(self, hosts: Hosts):
         self.hosts, self.old, self.computer = hosts, hosts[0], hosts[-1]
-        self.notes: list[tuple[str, str, int]] = []
+        self.notes: dict[tuple[str, str, int], str] = {}
         self.terminal: Terminal
-
-    def boot(self, *numbers: int) -> list[Host]:
-        chosen = [self.hosts[number - 1] for number in numbers]
-        for host in chosen:
-            host.power_on(wait=False)
-        for host in chosen:
-            host.wait_booted()
-        return chosen
 
     def deploy(self, name: str, services: dict) -> None:
         named = {one.split(":")[0]: None for keys in services.values() for one in keys.get("volumes", []) if ":" in one}
@@ -67,18 +63,18 @@ class Site:
         self.old.sh(f"cd /srv/{name}; cp $(command -v busybox) .; faering deploy --yes")
         for key, keys in services.items():
             for number in range(1, keys.get("deploy", {}).get("replicas", 1) + 1) if "volumes" in keys else ():
-                self.notes.append((name, key, number))
-                in_container(self.old, (name, key, number), f"echo {name} {key} {number} >/data/note")
+                self.notes[name, key, number] = f"{name} {key} {'all' if keys['x-faering'].get('same_data') else number}"
+                in_container(self.old, (name, key, number), f"echo {self.notes[name, key, number]} >/data/note")
 
     def copy_all(self) -> None:
         for name, volume in volumes(self.old).items():
-            if volume["copyEverySec"]:
+            if volume["copyEverySec"] and name == volume.get("sameData", [name])[0]:
                 self.old.ok("faering", "volume", "copy", name)
 
     def check_notes(self, host: Host, *applications: str) -> None:
-        for note in self.notes:
-            if note[0] in applications:
-                assert in_container(host, note, "cat /data/note").split() == [str(word) for word in note]
+        for instance, note in self.notes.items():
+            if instance[0] in applications:
+                assert in_container(host, instance, "cat /data/note") == f"{note}\n"
 
 
 class ReaderAtTerminal(HostsReader):
@@ -113,6 +109,51 @@ def held(hosts: list[Host]) -> Host:
     return wait_until("a program is held", lambda: next((host for host in hosts if host.path("/srv/held").exists()), None))
 
 
+@pytest.mark.full
+def test_an_earlier_state_from_the_repository_of_the_last_release(tmp_path: Path) -> None:
+    """It comes first, because a process can have only one set of hosts at a time. The new machine is the user's computer, and has had a plain setup."""
+    (tmp_path / "elsewhere").mkdir()
+    with Hosts(tmp_path, 3, binds={"/mnt/offsite": tmp_path / "elsewhere"}) as hosts:
+        site, new, worker = Site(hosts), hosts[1], hosts[2]
+        boot_build(site.old, build_release(LAST_RELEASE))
+        site.old.ok("faering", "cluster", "init")
+        site.deploy("shop", SHOP)
+        for name in ("huge", "large"):
+            site.deploy(name, {"main": with_data(deploy={"resources": {"reservations": {"memory": "1G"}}})})
+        site.copy_all()
+        site.old.write("/root/offsite.env", SETTINGS)
+        site.old.sh(f"echo {PASSPHRASE} | faering offsite set /root/offsite.env --passphrase-file /dev/stdin; faering offsite run")
+        good = int(time.time())
+        wait_until("the next second has begun", lambda: int(time.time()) > good)
+        in_container(site.old, ("shop", "db", 1), "echo damage >/data/note")
+        site.copy_all()
+        site.old.sh("faering app remove huge --yes; faering offsite run")
+        site.old.pull_plug()
+
+        new.write("/etc/hostname", "m2\n")
+        new.power_on()
+        prepare_computer(new, [new])
+        new.sh(f"cp -a {HOME}/.ssh /root; chown -R root: /root/.ssh")
+        terminal = Terminal(new, as_root=True, home="/root")
+        terminal.write("offsite.env", SETTINGS)
+        terminal.write("passphrase", f"{PASSPHRASE}\n")
+        terminal.ok("./setup root@m2")
+        at = time.strftime("%F %T", time.gmtime(good + 3 * 3600))
+        setup = f"TZ=ABC-3 ./setup root@m2 --restore <(cat offsite.env) --passphrase-file passphrase --at '{at}'"
+        terminal.ok(re.search(r'run "(.*)" there', terminal.ends_with(1, setup))[1])
+        command = advised(terminal.ok(setup), "offsite")
+        new.sh("echo FLEET_RESERVE=99% >>/etc/faering/fleet.env; systemctl restart faering-fleet")
+        said = terminal.ends_with(1, command)
+        assert "No copy is taken that is later than" in said, said
+        terminal.ok(advised(said, "app stop huge"))
+        assert "Recovered huge_data" in terminal.ends_with(1, command)
+        worker.power_on()
+        worker.sh(advised(new.ok("faering", "cluster", "token", "--worker"), "cluster join"))
+        terminal.ok(re.search(r'no data before "(.*)"', terminal.ends_with(1, command))[1])
+        assert f"Recovered large_data on {worker.name}" in terminal.ok(command)
+        site.check_notes(new, "shop", "large")
+
+
 @pytest.fixture(scope="module", name="site")
 def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     folder = tmp_path_factory.mktemp("restore")
@@ -123,7 +164,7 @@ def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
             host.write("/etc/hostname", f"m{host.number}\n")
             for program in ("restic", "rsync"):
                 host.write(f"/usr/sbin/{program}", HOLDING.format(program), 0o755)
-        site.boot(*range(1, 11))
+        hosts.power_on()
         prepare_computer(site.computer, hosts.hosts[:-1])
         site.computer.sh('mv "$(command -v faering)" /root/faering')
         site.terminal = Terminal(site.computer)
@@ -132,6 +173,7 @@ def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         site.terminal.extend_path(site.terminal.ok("./setup root@m1 root@m2 root@m3"))
         site.deploy("shop", SHOP)
         site.deploy("trio", TRIO)
+        site.deploy("store", REPLICATED)
         site.deploy("site", {"page": service(deploy={"replicas": 3})})
         site.deploy("asleep", {"main": with_data()})
         site.copy_all()
@@ -171,7 +213,8 @@ def test_the_manual_while_the_original_runs(site: Site) -> None:
     reader.enter = check_before_saving_resumes
     reader.follow("backups", "Restore everything")
     assert "Nothing is left" in checked[0] and "applications work" in checked[0]
-    site.check_notes(new, "shop", "trio")
+    site.check_notes(new, "shop", "trio", "store")
+    assert terminal.transcript.count("Fetching the copy of store.db") == 1
     homes = {name: one["hostname"] for name, one in volumes(new).items() if one["state"] == "ready"}
     assert sorted(home for name, home in homes.items() if name.startswith("trio")) == ["m4", "m5", "m6"] and "asleep_data" in homes
     assert len(set(re.findall(r" m\d ", terminal.ok("faering app ps site")))) > 1
@@ -179,6 +222,13 @@ def test_the_manual_while_the_original_runs(site: Site) -> None:
     terminal.ok("faering app start asleep")
     site.check_notes(new, "asleep")
     assert "No machine is away" in terminal.ok("faering volume forget")
+    assert "store.db" not in json.dumps(json.loads(terminal.ok("faering offsite show --json"))["cluster"]["uncopied"])
+    new.ok("faering", "offsite", "verify")
+    in_container(new, ("store", "db", 2), "rm /data/note")
+    rewinds = {advised(new.ok("faering", "offsite", "restore", name), "volume") for name in ("store.db", *(name for name in homes if "store" in name))}
+    assert len(rewinds) == 1
+    terminal.ok(rewinds.pop())
+    site.check_notes(new, "store")
     assert "errands" not in terminal.ok("faering offsite show --json")
     terminal.ok(advised(checked[0], "cluster renew"))
     terminal.ok(re.search(r'After a trial, "(.*)" goes back', terminal.transcript)[1])
@@ -214,6 +264,7 @@ def test_setup_goes_on_after_an_interruption(site: Site) -> None:
     plan = terminal.ok(f"{ALL} --dry-run")
     assert re.search(r"^cache +cache_data +- +none", plan, re.M) and re.search(r"^asleep \(stopped\) +asleep_data .* m[78]$", plan, re.M), plan
     assert "older than the last run of the job migrate" in plan and "No machine can run the services of trio.node.3" in plan, plan
+    assert len(re.findall(r"No machine can run the services of (store.db.\d\S+ ){3}", plan)) == 1, plan
     assert "The services of pinned_data name machines" in plan, plan
     assert all(one["state"] == "unconfirmed" and not one["copies"] for one in volumes(new[0]).values())
 
@@ -260,7 +311,7 @@ def test_what_was_left_follows_and_later_writes_stay(site: Site) -> None:
     assert advised(terminal.ok(f"hash -r; {HARD_SETUP} root@m9"), "offsite") == ALL
     said = terminal.ok(ALL)
     assert "Recovered shop" not in said and "app restart" not in said, said
-    site.check_notes(first, "shop", "trio", "pinned")
+    site.check_notes(first, "shop", "trio", "pinned", "store")
 
     home = site.hosts[int(next(one["hostname"] for one in volumes(first).values() if one["hostname"] != "m7")[1:]) - 1]
     home.pull_plug()
