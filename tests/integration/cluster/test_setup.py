@@ -94,7 +94,7 @@ def test_a_restore_tries_the_repository_everywhere_before_it_makes_a_cluster() -
     assert Plan(fresh(1), fresh(2, "has restic"), fresh(3, "wish vote-only"), here=here).only(*kinds) == [
         "restic 1", "reach 2", "examine 1", "restore 1 --address 10.0.0.1", "join 2 1 --address 10.0.0.2", "join 3 1 --address 10.0.0.3 --vote-only",
         "list 1 stop m1 m2 m3"]
-    assert Plan(fresh(1), member(2, "unfinished restore"), here=here).only("restore") == ["restore 2 --address 10.0.0.2"]
+    assert Plan(fresh(4), member(2, "unfinished restore"), here=here).only("restore") == ["restore 2 --address 10.0.0.2"]
     assert Plan(member(1, "has origin"), fresh(4), here=here).only(*kinds) == ["restic 2", "reach 2", "join 2 1 --address 10.0.0.4", "list 1 stop m1 m4"]
     for other in (member(2), fresh(2, "unfinished init")):
         assert "is for machines without one" in Plan(fresh(4), other, here=here).problems

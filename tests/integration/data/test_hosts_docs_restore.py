@@ -1,7 +1,7 @@
 """After the loss of all machines, "./setup --restore" and one command bring the applications back.
 
-m1 to m3 are the original cluster. The reader of the manual practises on m4 to m6 while it runs. It then gets applications that are hard to restore, is lost, and
-comes back on m7 and m8, with interruptions. The computer has only the script, until the last test.
+m1 to m3 are the original cluster. The reader of the manual practises on m4 to m6 while it runs. It then gets applications that are hard to restore, is lost,
+and comes back on m7 and m8, with interruptions. The computer has only the script, until the last test.
 """
 import json
 import re
@@ -189,7 +189,10 @@ def test_mistakes_are_found_before_there_is_a_cluster(site: Site) -> None:
     terminal.write("password.env", SETTINGS.replace("use-a", "guess-a"))
     terminal.write("place.env", SETTINGS.replace("/shop", "/nothing"))
     terminal.write("guess", "open barley\n")
-    assert "wrong password" in terminal.ends_with(1, f"{setup} password.env")
+    site.hosts[4].sh("rm /usr/sbin/restic; mv /usr/bin/restic /root")
+    site.hosts[4].write("/usr/local/bin/apt-get", '#!/bin/sh\ncase $* in install*restic) mv /root/restic /usr/bin ;; esac\n', 0o755)  # hosts have no mirror
+    said = terminal.ends_with(1, f"{setup} password.env")
+    assert "Installing restic on m5" in said and "wrong password" in said, said
     assert "m5 cannot read the repository" in terminal.ends_with(1, f"{setup} place.env")
     assert "wrong passphrase" in terminal.ends_with(1, f"{setup} offsite.env --passphrase-file guess")
     assert "no such backup" in terminal.ends_with(1, f"{setup} offsite.env --at '3 days ago'")
