@@ -172,6 +172,7 @@ step_install() {
 
 step_restic() {
     lock
+    mkdir -p "$CACHE"
     wait_for_cloud_init
     wait_until_silent "$APT_SECONDS" 1 update_lists
     quietly apt-get install --yes --quiet --no-install-recommends --no-remove -o "DPkg::Lock::Timeout=$APT_SECONDS" restic ||

@@ -258,16 +258,16 @@ static bool has_work(const Restoring *restoring) {
                (find_old_machine(restoring, all) && !restore_must_remember(all));
 }
 
-/* A later run still has to know how old the data is, to name the jobs that it lacks. */
+/* A later run still has to know how old the data is, and why its services may wait. */
 static int note_plan(Restoring *restoring) {
         json_auto_t *copies = json_object();
         const json_int_t now = clock_wall() / (WallUsec)USEC_PER_MSEC;
 
         restore_foreach (&restoring->plan, part)
                 for (size_t i = 0; part->home && i < part->volumes.length; i++)
-                        if (json_object_set_new(
-                                    copies, part->volumes.items[i],
-                                    json_pack("{s:I, s:I}", "at", (json_int_t)part->at_msec, "restored", now)) < 0)
+                        if (json_object_set_new(copies, part->volumes.items[i],
+                                                json_pack("{s:I, s:I, s:b}", "at", (json_int_t)part->at_msec,
+                                                          "restored", now, "unbound", part->is_unbound)) < 0)
                                 return out_of_memory(restoring);
         (void)json_object_update_missing(copies, json_object_get(restoring->origin, "copies"));
         if (json_object_set(restoring->origin, "copies", copies) < 0 ||
@@ -615,7 +615,7 @@ static int report(Restoring *restoring, const StringList *failed) {
         left = restore_print_left(restoring, true);
         if (left + broken + failed->length == 0)
                 printf("The restore is complete, and the applications work.\n");
-        restore_print_rest(restoring, all);
+        restore_print_rest(restoring, all, failed);
         if (broken > 0)
                 return fleet_fail(
                         restoring->group,

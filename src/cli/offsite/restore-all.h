@@ -56,5 +56,5 @@ int restore_print_plan(const Restoring *restoring, bool forgets);
 /* Says what was left out, and what to do about it. Returns how many of these parts count as a failure. */
 size_t restore_print_left(const Restoring *restoring, bool advises);
 
-/* The last lines: what only the user can do. `all` is fleet's present answer about volumes. */
-void restore_print_rest(const Restoring *restoring, const json_t *all);
+/* The last lines: what only the user can do. `all` is fleet's present answer about volumes, and `failed` has units. */
+void restore_print_rest(const Restoring *restoring, const json_t *all, const StringList *failed);

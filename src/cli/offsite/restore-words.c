@@ -152,6 +152,16 @@ static void explain_no_machine(const RestorePart *part, const char *names, bool 
         printf("\n");
 }
 
+static void explain_unbound(const char *names, bool advises) {
+        printf("The services of %s name machines or metadata that this cluster lacks, so they wait although "
+               "the data "
+               "comes back.%s\n",
+               names,
+               advises ? " Deploy them again with other \"machines\", or add such a machine and move the "
+                         "volume there."
+                       : "");
+}
+
 static void explain_hindrance(const Restoring *restoring, const RestorePart *part, bool advises) {
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
@@ -173,13 +183,7 @@ static void explain_hindrance(const Restoring *restoring, const RestorePart *par
         else if (part->hindrance == HINDRANCE_NO_MACHINE)
                 explain_no_machine(part, text_of(&names), advises);
         else
-                printf("The services of %s name machines or metadata that this cluster lacks, so they wait although "
-                       "the data "
-                       "comes back.%s\n",
-                       text_of(&names),
-                       advises ? " Deploy them again with other \"machines\", or add such a machine and move the "
-                                 "volume there."
-                               : "");
+                explain_unbound(text_of(&names), advises);
 }
 
 size_t restore_print_left(const Restoring *restoring, bool advises) {
@@ -245,7 +249,7 @@ int restore_print_plan(const Restoring *restoring, bool forgets) {
 
 /* ---- the end ---- */
 
-void restore_print_rest(const Restoring *restoring, const json_t *all) {
+void restore_print_rest(const Restoring *restoring, const json_t *all, const StringList *failed) {
         _cleanup_buffer_ Buffer unheld = BUFFER_INIT;
         _cleanup_string_list_ StringList told = {0};
         const json_t *volume;
@@ -258,6 +262,10 @@ void restore_print_rest(const Restoring *restoring, const json_t *all) {
 
                 if (!taken || restore_is_awaited(volume))
                         continue;
+                /* An earlier run has restored it, so this run's plan says nothing of that. */
+                if (json_flag(taken, "unbound") &&
+                    string_list_contains(failed, json_item(json_object_get(volume, "users"), 0)))
+                        explain_unbound(json_text(volume, "name"), true);
                 name_lost_jobs(volume, json_amount(taken, "at"), json_amount(taken, "restored"), true, &told);
                 if (json_is_array(holders) && json_array_size(holders) == 0)
                         text_list(&unheld, json_text(volume, "name"));

@@ -141,8 +141,9 @@ static WatchOutcome judge(Starts *starts, Start *start, UnitVerdict verdict, Use
 static void tell(Starts *starts, const Start *start, const char *news) {
         _cleanup_free_ char *line = str_printf("%s: %s", start->unit, news);
         _cleanup_free_ char *named = line ? service_names_apply(&starts->group->services, line) : NULL;
+        _cleanup_free_ char *placed = named ? machine_names_apply(fleet_names(), named) : NULL;
 
-        ui_remark(fleet_ui(starts->group), "  %s\n", named ?: news);
+        ui_remark(fleet_ui(starts->group), "  %s\n", placed ?: news);
 }
 
 static void follow(Starts *starts, Start *start, const Instance *instance, Usec now) {

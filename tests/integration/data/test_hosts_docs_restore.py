@@ -192,7 +192,7 @@ def test_mistakes_are_found_before_there_is_a_cluster(site: Site) -> None:
     site.hosts[4].sh("rm /usr/sbin/restic; mv /usr/bin/restic /root")
     site.hosts[4].write("/usr/local/bin/apt-get", '#!/bin/sh\ncase $* in install*restic) mv /root/restic /usr/bin ;; esac\n', 0o755)  # hosts have no mirror
     said = terminal.ends_with(1, f"{setup} password.env")
-    assert "Installing restic on m5" in said and "wrong password" in said, said
+    assert "Installing restic on m5" in said and "wrong password" in said and "update.log" not in said, said
     assert "m5 cannot read the repository" in terminal.ends_with(1, f"{setup} place.env")
     assert "wrong passphrase" in terminal.ends_with(1, f"{setup} offsite.env --passphrase-file guess")
     assert "no such backup" in terminal.ends_with(1, f"{setup} offsite.env --at '3 days ago'")
@@ -296,7 +296,7 @@ def test_the_command_goes_on_after_each_interruption(site: Site) -> None:
     terminal.read_until("recovery of")
     hold(new, "")
     said = terminal.finish()
-    assert said.returncode == 1 and "All else is restored, and works" in said.stdout, said.stdout
+    assert said.returncode == 1 and 'Deploy them again with other "machines"' in said.stdout, said.stdout
     site.check_notes(new[0], "shop")
     assert volumes(new[0])["cache_data"]["state"] == "missing"
     terminal.ok(advised(said.stdout, "app restart"))
