@@ -12,7 +12,7 @@ from person import Stuck
 from provider import Provider
 from rehearsal import Rehearsal, rehearsal
 from soak_runs import passes
-from year import OF_APPLICATIONS, OF_MACHINES, OF_TEAM, draw_year, parse_year
+from year import OF_APPLICATIONS, OF_MACHINES, OF_SHOP, OF_TEAM, draw_year, parse_year
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("FAERING_SEEDS", "1-1").split("-"))
 
@@ -29,7 +29,7 @@ def test_a_seed_gives_the_same_year_with_all_kinds_of_step_and_a_script_repeats_
         year = draw_year(seed)
         assert year == draw_year(seed) == parse_year(" ".join(map(str, year)))
         kinds = [action.kind for action in year]
-        assert set(kinds) == {*OF_APPLICATIONS, *OF_MACHINES, *OF_TEAM}
+        assert set(kinds) == {*OF_APPLICATIONS, *OF_MACHINES, *OF_TEAM, *OF_SHOP}
         assert not any("app" in action.options for action in year[:kinds.index("second")])
 
 

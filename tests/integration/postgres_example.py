@@ -34,6 +34,9 @@ PASSWORD = "secret"
 # Two thirds of the image, which no test needs. Without llvmjit.so, PostgreSQL runs its queries uncompiled.
 LEFT_OUT = ["./dev/*", "./usr/share/doc", "./usr/share/man", "./usr/share/locale", "./usr/share/i18n", "./usr/share/perl*", "./var/cache/*",
             "./var/lib/dpkg", "*/libLLVM*", "*/libz3*", "*/llvmjit*", "*/bitcode", "*/libperl*", "./usr/lib/*/perl*", "*/gconv", "*/libapt*"]
+# In a base image that has the packages already, this script stands in for these programs.
+SKIPPING = "#!/bin/sh\nmkdir -p /var/lib/apt/lists/partial\n"
+SKIPPED = ("apt-get", "useradd", "localedef")
 
 
 def instructions() -> dict[str, str]:
@@ -103,8 +106,8 @@ def import_installed_debian(host: Host) -> None:
     """A base image that has the packages already, and skips their installation. The page builds twice, and sends each image to all machines."""
     with (packages() / "layer.tar").open("rb") as layer:
         host.run("docker", "import", "-", "installed", stdin=layer, check=True)
-    host.write("/root/base/skip", "#!/bin/sh\nmkdir -p /var/lib/apt/lists/partial\n", 0o755)
-    host.write("/root/base/Dockerfile", "FROM installed\n" + "".join(f"COPY skip /usr/local/bin/{name}\n" for name in ("apt-get", "useradd", "localedef")))
+    host.write("/root/base/skip", SKIPPING, 0o755)
+    host.write("/root/base/Dockerfile", "FROM installed\n" + "".join(f"COPY skip /usr/local/bin/{name}\n" for name in SKIPPED))
     host.ok("docker", "build", "--tag", "debian:13-slim", "/root/base")
 
 

@@ -7,12 +7,11 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-import guide_images
 from advice import advised_options
 from inspection import Inspection
 from journal import Promise
 from person import Done, Stuck
-from sites import Guestbook, Shop, Site, TeamShop
+from sites import Guestbook, ReplicatedShop, Shop, Site, TeamShop
 
 
 class Changes:
@@ -101,8 +100,8 @@ class Changes:
 
     def update(self, site: Site, what: str = "db") -> None:
         what = what if what in site.images else "db"
-        edition, service = f"image{next(self.labels)}", site.running.service if what == "web" else what
-        guide_images.publish(self.person.registry, site.images[what], edition)
+        edition, service = f"image{next(self.labels)}", site.service_of(what)
+        site.publish_newer(what, edition)
         listed = self.despite_registry(site, lambda: self.person.type(f"faering app update {site.name} --check"))
         if not re.search(rf"^{site.name} +{service} .* newer", listed.stdout, re.M):
             self.journal.violate(Promise.WORKS, f"the newer image of {service} is not listed: {listed.stdout}")
@@ -114,7 +113,7 @@ class Changes:
 
     def mistake(self, site: Site) -> None:
         """The owner rewinds the database to a new copy, takes that back as advised, and so loses only the records in between."""
-        volume = f"{site.name}_db"
+        volume = site.database_volume
         self.person.must(f"faering volume copy {volume}")
         said = self.person.must(f"faering volume rewind {volume} --to latest")
         self.inspection.served_at_once(site, "the rewind")
@@ -126,7 +125,8 @@ class Changes:
     # ---- renames ----
 
     def rename(self, site: Site, what: str = "service") -> None:
-        getattr(self, f"rename_{what}")(site)
+        has_no_name = what == "volume" and isinstance(site, ReplicatedShop)
+        getattr(self, f"rename_{'service' if has_no_name else what}")(site)
 
     def deploy_with_name(self, site: Site, options: str = "") -> None:
         """The team's name is an option of its first deploy, and the others have it in their files."""
@@ -180,7 +180,7 @@ def spoil(site: Site, how: str) -> None:
     is_built = isinstance(site, Shop)
     match how:
         case "database":
-            site.compose["services"]["db"]["command"] = "sh -c 'echo unknown option; exit 1'"
+            site.spoil_database()
         case "image" if is_built:
             site.files["Dockerfile"] = site.files["Dockerfile"].replace("3.13-slim", "3.31-slim")
         case "image":

@@ -42,7 +42,7 @@ class Inspection(Judge):
         if served != {site.running.edition}:
             raise NotYet(f"{site.name} serves {sorted(served)} instead of {site.running.edition!r}")
         for service, edition in site.running.images:
-            if (found := site.exec(site.running.service if service == "web" else service, "cat /edition")) != edition:
+            if (found := site.edition_in(service)) != edition:
                 raise NotYet(f"{service} of {site.name} runs the image {found} instead of {edition}")
 
     def served_at_once(self, site: Site, what: str) -> None:

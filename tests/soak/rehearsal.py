@@ -14,11 +14,12 @@ from journal import Journal
 from openings import OPENINGS
 from person import Person, Stuck
 from provider import Provider
+from replicated import Replication
 from steps import Action
 from upkeep import Upkeep
 from visitors import Visitors
 from week import Week
-from year import OF_MACHINES, OF_TEAM
+from year import OF_MACHINES, OF_SHOP, OF_TEAM
 
 
 class Rehearsal:
@@ -27,7 +28,7 @@ class Rehearsal:
         self.person, self.visitors = Person(reader, seed), Visitors(reader)
         self.inspection = Inspection(self.person, self.visitors)
         self.changes = Changes(self.inspection)
-        self.upkeep, self.week = Upkeep(self.changes), Week(self.changes)
+        self.upkeep, self.week, self.replication = Upkeep(self.changes), Week(self.changes), Replication(self.changes)
 
     @contextlib.contextmanager
     def opened(self) -> Iterator[None]:
@@ -46,7 +47,7 @@ class Rehearsal:
             return
         site = self.visitors.sites[-1 if options.pop("app", "") == "second" else 0]
         begun = time.time()
-        getattr(self.week if kind in OF_TEAM else self.changes, kind)(site, **options)
+        getattr(self.week if kind in OF_TEAM else self.replication if kind in OF_SHOP else self.changes, kind)(site, **options)
         self.inspection.changes.append((site.name, begun, time.time()))
 
     def take(self, action: Action) -> None:

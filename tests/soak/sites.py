@@ -11,6 +11,7 @@ import yaml
 from person import Done, Person
 from records import Records
 from setups import HOME
+from shipped import EXAMPLES
 
 
 @dataclass(frozen=True)
@@ -34,6 +35,7 @@ class Site(abc.ABC):
     """Its project lies in a folder of the computer. `files` and `compose` are what the next deploy sends, and `wanted` is what that then runs."""
 
     images = {"db": guide_images.POSTGRES}  # those that a registry has, for "web" and "db"
+    database = "db"  # the service
     port = 8000
     page = Request("/")
 
@@ -53,6 +55,10 @@ class Site(abc.ABC):
     @property
     def web(self) -> dict:
         return self.compose["services"][self.wanted.service]
+
+    @property
+    def database_volume(self) -> str:
+        return f"{self.name}_db"
 
     @property
     def stores_password(self) -> bool:
@@ -103,6 +109,19 @@ class Site(abc.ABC):
 
     def edition_of(self, page: str) -> str:
         return "".join(re.findall(r"\bv\d+", page.partition("\n")[0]))
+
+    def service_of(self, what: str) -> str:
+        """`what` is "web" or "db"."""
+        return self.running.service if what == "web" else self.database
+
+    def publish_newer(self, what: str, edition: str) -> None:
+        guide_images.publish(self.person.registry, self.images[what], edition)
+
+    def edition_in(self, what: str) -> str:
+        return self.exec(self.service_of(what), "cat /edition")
+
+    def spoil_database(self) -> None:
+        self.compose["services"]["db"]["command"] = "sh -c 'echo unknown option; exit 1'"
 
     def new_password(self) -> str:
         """Changes it in the database, and for the next deploy."""
@@ -163,6 +182,43 @@ class Shop(Site):
 
     def places(self) -> dict[str, Request | str]:
         return {"db": self.page}
+
+
+class ReplicatedShop(Shop):
+    """Its database is faering:postgres."""
+
+    database = "postgres"
+
+    @classmethod
+    def after(cls, old: Site) -> "ReplicatedShop":
+        site = cls(old.person, old.name, old.running.host)
+        site.files, site.compose, site.wanted, site.history, site.records = old.files, old.compose, old.wanted, old.history, old.records
+        return site
+
+    @property
+    def database_volume(self) -> str:
+        return f"{self.name}.postgres"
+
+    def publish_newer(self, what: str, edition: str) -> None:
+        """As a newer Faering would bring it. The number only has to grow."""
+        number = 1000 + int(edition.removeprefix("image"))
+        for name in self.person.cluster.names:
+            self.person.cluster.ask(name, f"cd {EXAMPLES} && printf {edition} >postgres/member/edition && echo {number} >postgres.edition")
+
+    def edition_in(self, what: str) -> str:
+        return self.exec(self.database, "cat /opt/member/edition")
+
+    def spoil_database(self) -> None:
+        self.compose["services"]["postgres"] = {"environment": {"POSTGRES_SETTINGS": "work_men=6MB"}}
+
+    def new_password(self) -> str:
+        """The next deploy gives it to the database."""
+        password = secrets.token_hex(16)
+        self.keep_password(password)
+        return password
+
+    def keep_password(self, password: str) -> None:
+        self.person.must(f"faering app env set {self.name} DB_PASSWORD={password} POSTGRES_PASSWORD={password}")
 
 
 class TeamShop(Shop):

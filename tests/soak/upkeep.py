@@ -8,8 +8,9 @@ from journal import Promise
 from judge import SETTLE_SECONDS
 from person import Stuck
 from setups import CLONE
+from sites import ReplicatedShop
 
-VOLUME = re.compile(r"\b[a-z-]+(?:_\w+|\.folder)")
+VOLUME = re.compile(r"\b[a-z-]+(?:_\w+|\.folder|\.postgres)")
 PLANNED_COPY = re.compile(r"(\S+) +\S+ +(\d+-\d+-\d+ \d+:\d+:\d+)  ")  # a row in the plan of a restore
 
 
@@ -32,7 +33,8 @@ class Upkeep:
     def victim(self) -> str:
         """The home of a database."""
         self.visitors.ask_status(self.cluster.names[0])
-        return self.person.random.choice([one["machine"] for one in self.visitors.last_status["volumes"] if one["name"].endswith("_db")])
+        databases = tuple(site.database_volume for site in self.visitors.sites)
+        return self.person.random.choice([one["machine"] for one in self.visitors.last_status["volumes"] if one["name"].startswith(databases)])
 
     def cut_power(self, *names: str) -> None:
         self.release(*names)
@@ -169,7 +171,7 @@ class Upkeep:
         for name in self.cluster.names:
             self.person.must("apt install -y --allow-downgrades /old/faering_*.deb /old/faering-docker_*.deb", name)
         self.inspection.await_service()
-        changed = [site for site in self.visitors.sites if site.files]
+        changed = [site for site in self.visitors.sites if site.files and not isinstance(site, ReplicatedShop)]  # that one only keeps running
         for site in changed:
             site.suit_last_release()
             self.changes.change(site)

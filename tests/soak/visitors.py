@@ -65,4 +65,6 @@ class Visitors(Timelines):
 
 
 def volume_of(site: Site, place: str) -> str:
+    if place == "db":
+        return site.database_volume
     return f"{site.name}.folder" if place.startswith("./") else f"{site.name}_{place}"

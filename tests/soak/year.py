@@ -7,16 +7,17 @@ from steps import Action, parse_action
 OF_APPLICATIONS = ("change", "broken", "rollback", "rename", "password", "update", "mistake")
 OF_MACHINES = ("second", "reboot", "plug", "upgrade", "replace", "restore")
 OF_TEAM = ("rush", "busy", "extras", "preview", "tool")
+OF_SHOP = ("replicate", "table", "drill")
 BREAKAGES = ("crash", "database", "image", "syntax", "migration", "port")
 RENAMES = ("service", "host", "volume", "folder")
-# Each year has all of these, and the team's also those of OF_TEAM.
+# Each year has all of these, the team's also those of OF_TEAM, and the shop's those of OF_SHOP.
 YEAR = ("change change change broken broken broken rollback rollback rename rename rename password update update mistake "
         "second reboot reboot plug plug upgrade replace restore")
 TROUBLED_SHARE = 0.3  # of the steps, during which the registry fails
 
 
 def parse_year(text: str) -> list[Action]:
-    return [parse_action(word, OF_APPLICATIONS + OF_MACHINES + OF_TEAM) for word in text.split()]
+    return [parse_action(word, OF_APPLICATIONS + OF_MACHINES + OF_TEAM + OF_SHOP) for word in text.split()]
 
 
 def draw_year(seed: int, without: tuple[str, ...] = ()) -> list[Action]:
@@ -37,4 +38,8 @@ def draw_year(seed: int, without: tuple[str, ...] = ()) -> list[Action]:
         year.append(Action(kind, options))
     for kind in OF_TEAM:
         year.insert(dice.randrange(len(year) + 1), Action(kind, {}))
+    first = dice.randrange(len(year) * 2 // 3)
+    year.insert(first, Action("replicate", {}))
+    for kind in OF_SHOP[1:]:
+        year.insert(dice.randrange(first, len(year)) + 1, Action(kind, {}))
     return [action for action in year if action.kind not in without]

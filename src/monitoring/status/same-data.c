@@ -31,7 +31,8 @@ static const char *advise_on_missing(bool is_removed) {
         if (is_removed)
                 return "It starts empty as soon as a machine can take it. \"faering cluster token\" prints the command "
                        "that adds one.";
-        return "It goes on when that machine is back. If you remove the machine, the instance starts empty on another.";
+        return "The instance returns with that machine. If you remove the machine, the instance starts empty on "
+               "another.";
 }
 
 bool judge_missing_instance(Judge *judge, const json_t *trouble) {
