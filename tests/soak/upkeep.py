@@ -142,7 +142,7 @@ class Upkeep:
         self.person.must("faering offsite run")  # as it would within the hour
         self.cut_power(*old)
         self.cluster.cancel(*old)
-        new = self.rent(len(old))
+        new = self.reader.rent(len(old))
         self.person.seat = new[0]
         said = self.setup(new, "--restore ~/offsite.env")
         self.cluster.names = new
@@ -151,6 +151,8 @@ class Upkeep:
         for volume, copied in PLANNED_COPY.findall(said):
             self.inspection.went_back(f"copy of {copied}", VOLUME.findall(volume))
         self.repeat_migrations(said)
+        for name, command in re.findall(r'- (\S+) cannot hold it: .*"(apt install keepalived)"', said):
+            self.person.follow(command, name)
         self.person.follow(self.person.advice_in(said, "offsite run")[0])
         for site in self.visitors.sites:
             del site.history[:-1]  # only the current version's images are off-site

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/offsite/restore-all.h"
 #include "cli/table.h"
+#include "client/fleet/entrance.h"
 #include "client/fleet/names.h"
 #include "client/fleet/volumes.h"
 
@@ -249,6 +250,24 @@ int restore_print_plan(const Restoring *restoring, bool forgets) {
 
 /* ---- the end ---- */
 
+/* Setup installs no keepalived, because a trial would then take the floating IP from the original cluster. */
+static void name_unheld_addresses(FleetGroup *group) {
+        json_auto_t *entrance = entrance_read(&group->client);
+        const json_t *summary;
+        size_t i;
+
+        json_array_foreach (json_object_get(entrance, "addresses"), i, summary) {
+                const json_t *problems = json_object_get(summary, "problems");
+
+                if (json_array_size(json_object_get(summary, "holders")) > 0 || json_array_size(problems) == 0)
+                        continue;
+                printf("Visitors cannot use the address %s yet. After a real loss, mend this:\n",
+                       json_text(summary, "address"));
+                for (size_t k = 0; k < json_array_size(problems); k++)
+                        printf("- %s.\n", json_item(problems, k));
+        }
+}
+
 void restore_print_rest(const Restoring *restoring, const json_t *all, const StringList *failed) {
         _cleanup_buffer_ Buffer unheld = BUFFER_INIT;
         _cleanup_string_list_ StringList told = {0};
@@ -274,6 +293,7 @@ void restore_print_rest(const Restoring *restoring, const json_t *all, const Str
                 printf("The copies of %s are meant for machines that this cluster lacks. Deploy again with another "
                        "--copy-to, or with --copy-to \"\".\n",
                        text_of(&unheld));
+        name_unheld_addresses(restoring->group);
         if (!offsite_is_paused(restoring->reading->offsite.notes))
                 return;
         printf("\nSaving is paused, so you can practise while the original cluster runs. After a real loss:\n"
