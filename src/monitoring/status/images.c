@@ -61,16 +61,15 @@ static void judge_failure(Judge *judge, const json_t *image, FleetImages which, 
                         judge, PROBLEM_IMAGE, app,
                         str_printf("No machine that is on offers the image of %s, and %s fails to pull it: %s.", what,
                                    json_text(image, "failedOn"), json_text(image, "problem")),
-                        str_printf("Bring back a machine that has it, or run \"faering offsite restore\". If the "
+                        str_printf("Bring back a machine that has it, or run \"%s\". If the "
                                    "registry has deleted it, \"faering app update %s\" takes the present one.",
-                                   app));
+                                   judge_restore_command(judge), app));
         else
                 judge_add_problem(
                         judge, PROBLEM_IMAGE, app,
                         str_printf("No machine that is on offers the image of %s, and it is in no registry.", what),
-                        str_printf("Bring back a machine that has it, run \"faering offsite restore\", or "
-                                   "deploy %s again.",
-                                   app));
+                        str_printf("Bring back a machine that has it, run \"%s\", or deploy %s again.",
+                                   judge_restore_command(judge), app));
 }
 
 /* A single server has each image only once. For that of a registry, this is worth a note only if a copy has failed. */

@@ -59,6 +59,9 @@ bool judge_has_ended(const Judge *judge, const json_t *volume);
 /* What comes next for such a volume, or for one whose home is away and that has a copy. A heap string; NULL without memory. */
 char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume);
 
+/* The command that brings data or images back from the off-site repository. It has "--all" in a restored cluster. */
+const char *judge_restore_command(const Judge *judge);
+
 /* A volume of the unit whose data another instance has, which works. Borrowed. NULL: there is none. */
 const json_t *judge_find_spare_volume(const Judge *judge, const char *unit);
 /* Adds the problem of a unit that only misses such a volume's machine. Returns false if its trouble is another. */

@@ -520,8 +520,9 @@ static void test_the_repository_is_advised_unless_it_is_known_to_lack_the_volume
         assert_true(mentions(facts, advice));
 
         /* After a restore of the cluster, only "offsite restore" has looked. */
+        assert_false(mentions(facts, "restore --all"));
         assert_int_equal(json_object_del(notes, "request"), 0);
-        assert_true(mentions(facts, advice));
+        assert_true(mentions(facts, advice) && mentions(facts, "restore --all\\\" may bring back"));
         set(notes, "restored", json_pack("{s:[s]}", "volumes", "db"));
         assert_true(mentions(facts, advice));
         set(notes, "restored", json_pack("{s:[s]}", "volumes", "other"));

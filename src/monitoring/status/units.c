@@ -62,6 +62,12 @@ static bool needs_offsite(const Judge *judge, const json_t *volume) {
                offsite_may_have_saved(json_object_get(judge->facts, "offsite"), volume);
 }
 
+const char *judge_restore_command(const Judge *judge) {
+        const bool is_restored = offsite_is_paused(json_object_get(judge->facts, "offsite"));
+
+        return is_restored ? "faering offsite restore --all" : "faering offsite restore";
+}
+
 static char *describe(const Judge *judge, const json_t *trouble, bool is_current) {
         const char *machine = json_text(trouble, "machine"), *why = json_text(trouble, "why");
         const Words *words = words_of(trouble);
@@ -74,7 +80,7 @@ static char *describe(const Judge *judge, const json_t *trouble, bool is_current
         if (find_awaited(judge, trouble, judge_has_ended)) /* `why` would advise a recovery */
                 why = "";
         else if (find_awaited(judge, trouble, needs_offsite)) /* the cures in `why` would give the data up */
-                (void)buffer_append_string(&text, ", which \"faering offsite restore\" may bring back");
+                (void)buffer_printf(&text, ", which \"%s\" may bring back", judge_restore_command(judge));
         if (is_run)
                 (void)buffer_append_string(&text, " in its last run");
         if (*machine)
@@ -132,8 +138,9 @@ static char *advise(const Judge *judge, const json_t *trouble) {
         if (ended)
                 return judge_advise_on_lost_home(judge, ended);
         if (offsite)
-                return str_printf(FLEET_OFFSITE_FIRST " If the volume starts empty instead, its data is lost.",
-                                  json_text(offsite, "name"));
+                return str_printf("The off-site repository may have a copy of %s. Run \"%s\" first. If the volume "
+                                  "starts empty instead, its data is lost.",
+                                  json_text(offsite, "name"), judge_restore_command(judge));
         if (!advise_on_service(trouble, &next))
                 (void)buffer_printf(&next, "\"faering fleet %s %s\" %s", words->verb,
                                     shell_word(json_text(trouble, "unit")).text, words->purpose);
