@@ -35,8 +35,8 @@ Options:
 Options after the loss of all machines:
       --restore FILE         bring the cluster back from the off-site repository
                              that the variables in FILE name
-      --passphrase-file FILE read the backup's passphrase from the first line of
-                             FILE instead of the terminal
+      --passphrase-file F    read the backup's passphrase from the first line of
+                             the file F instead of the terminal
       --at TIME              take nothing later than this, such as "yesterday
                              14:00" or 3d
       --cluster NAME         the cluster to restore, if several share the

@@ -203,7 +203,7 @@ static void write_replicas(JsonWriter *json, const Replicas *replicas, const cha
         replicas_foreach(replicas, replica) json_write_string(json, slice_from(replica->volume));
         json_end_array(json);
         json_field_array(json, "alsoOn");
-        replicas_foreach(replicas, replica) if (replica->works && !str_equals(replica->volume, name))
+        replicas_foreach(replicas, replica) if (replica->works && replica->home && !str_equals(replica->volume, name))
                 json_write_string(json, slice_from(replica->home));
         json_end_array(json);
 }

@@ -124,7 +124,8 @@ def test_the_loss_of_one_machine_costs_no_data(shop):
     costs = {machine: (row["outage"], row["data"]) for row in report["costs"] for machine in row["machines"]}
     assert [costs[home] for home in homes] == [("role", "none"), ("none", "none"), ("none", "none")]
     assert not [note for note in report["notes"] if "shop.db" in note]
-    assert "Volume" not in shop.machines.run("m1", "faering", "fleet", "whatif", "node-loss", homes[0]).stdout.replace("Volume shop.db would lose its only copy", "")
+    foreseen = shop.machines.run("m1", "faering", "fleet", "whatif", "node-loss", homes[0]).stdout
+    assert "Volume" not in foreseen.replace("Volume shop.db would lose its only copy", "")
     assert "Volume shop.db would" in shop.faering(f"fleet whatif node-loss {' '.join(homes)}", 1)
 
 
