@@ -12,7 +12,7 @@ MUTANTS = {
     "newer-data-is-overlooked": (6, "rules", "if not covers(own.log, other.log)), None)", "if False), None)"),
     "the-longer-log-covers": (203, "rules", "if shared_offset(log, other) == other.offset:", "if log.offset >= other.offset:"),
     "an-unsure-promotion-covers": (349, "rules", "any(fork.is_sure and fork.offset", "any(fork.offset"),
-    "a-parted-history-covers": (121, "rules", "if log.system != other.system or own_forks(other, log):", "if log.system != other.system:"),
+    "a-parted-history-covers": (401, "rules", "if log.system != other.system or own_forks(other, log):", "if log.system != other.system:"),
     "no-promotion-covers": (54, "rules", "any(fork.is_sure and fork.offset", "any(False and fork.offset"),
     "every-promotion-is-sure": (2, "member", "wal.note_promotion(is_sure)", "wal.note_promotion(True)"),
     "nobody-asks-for-a-promotion": (6, "member", "store.ask_for_promotion()", "pass"),
