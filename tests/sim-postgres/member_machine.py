@@ -189,7 +189,7 @@ class Machine:
         return self.member is not None and self.world.now >= self.frozen_until
 
     def reaches(self, other):
-        return other.is_awake() and not self.world.is_cut(self.name, other.name)
+        return other.is_awake() and self.world.now != other.frozen_until and not self.world.is_cut(self.name, other.name)
 
     def reaches_store(self):
         return not self.world.is_cut(self.name, "store")

@@ -165,8 +165,8 @@ class World:
         kept = len(self.folders("data.kept."))
         if not self.run(HEAL_SECONDS, self.is_complete):
             choices = [machine for machine in self.machines.values() if "data" in machine.volume]
-            is_torn = any(data.is_torn for data in self.folders("data.old."))  # Half a rewind is as bad as a lost volume.
-            self.require((self.may_need_person or is_torn) and (self.is_ambiguous() or not choices), "the members do not heal by themselves")
+            is_replacing = bool(self.folders("data.old."))  # Until its clone has caught up, a member vouches for as little as a lost volume.
+            self.require((self.may_need_person or is_replacing) and (self.is_ambiguous() or not choices), "the members do not heal by themselves")
             if not choices:
                 return  # The last volume with data was lost while another member was half rewound.
             self.take_over(self.chance.choice(choices))

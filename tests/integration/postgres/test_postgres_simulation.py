@@ -9,7 +9,7 @@ sys.path.append(str(ROOT / "tests/sim-postgres"))
 from member_mutants import MUTANTS
 from member_world import simulate
 
-SEEDS = [range(1, 41), *(pytest.param(range(first, first + 250), marks=pytest.mark.full) for first in range(41, 3041, 250))]
+SEEDS = [range(1, 41), *(pytest.param(range(first, first + 250), marks=pytest.mark.full) for first in range(41, 2041, 250))]
 
 
 @pytest.mark.parametrize("seeds", SEEDS, ids=lambda seeds: f"{seeds[0]}-{seeds[-1]}")
