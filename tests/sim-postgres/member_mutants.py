@@ -21,6 +21,7 @@ MUTANTS = {
     "the-third-supports-nobody": (86, "rules", "return not have_parted(third, own)", "return False"),
     "a-primary-outlives-its-lock": (9, "rules", "if facts.lock_unrenewed >= LOCK_AT_RISK:", "if False:"),
     "a-late-renewal-counts": (3, "watch", " and time.monotonic() - self.lock_renewed < LOCK_AT_RISK:", ":"),
+    "an-unseen-promotion-outlives-its-lock": (2914, "watch", "max(self.lock_renewed, looked_at)", "time.monotonic()"),
     "foreign-keys-stay": (35, "member", "store.forget_system(keys.system)", "pass"),
     "created-beside-data": (6, "rules", "one.state == State.NEW and own.name", "own.name"),
     "created-without-the-third": (6, "rules", "return len(others) == MEMBERS - 1 and all(", "return all("),

@@ -173,11 +173,11 @@ class Watch:
         return not logins.refuses(leader, settings.ROLE, settings.derive(self.secret(), settings.ROLE))
 
     def facts(self) -> Facts:
-        keys, look, last_look, held = self.keys.get(), self.look(), self.local.last[1], self.timers.held
+        keys, look, (looked_at, last_look), held = self.keys.get(), self.look(), self.local.last, self.timers.held
         was_primary = bool(last_look and last_look.position.state == State.PRIMARY)
         self.timers.tick()
-        if not was_primary:
-            self.lock_renewed = time.monotonic()
+        if not was_primary:  # It may have been promoted since that look, just before it stood still.
+            self.lock_renewed = max(self.lock_renewed, looked_at)
 
         return Facts(
             state=look.position.state,
