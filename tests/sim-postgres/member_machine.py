@@ -313,10 +313,10 @@ class Machine:
         if not server:
             raise OSError("PostgreSQL does not run")
         if self.world.now < server.ready_at:
-            return True, 1, None, None, False, False, None, False, None, None  # It has not read its own log yet.
+            return True, 1, None, None, False, False, None, None, None  # It has not read its own log yet.
         upstream = server.upstream.name if server.upstream else ""
         waits = not server.is_primary and not server.source
-        return not server.is_primary, len(server.data.log), None, server.source and upstream, waits, False, None, False, None, upstream
+        return not server.is_primary, len(server.data.log), None, server.source and upstream, waits, False, None, None, upstream
 
     def probe(self, _session):
         """The real call blocks until the commit is confirmed, and this one fails until then."""

@@ -645,10 +645,10 @@ def test_an_unsafe_setting_on_a_standby_turns_the_status_red(shop):
 @pytest.mark.variant
 def test_standbys_follow_a_primary_with_higher_limits(shop):
     standby = shop.members()[1]
-    with shop.says(standby, "higher limits"):
-        inside(standby, "patronictl edit-config --force --pg max_locks_per_transaction=70")
-        shop.wait("the primary knows the setting", lambda: "max_locks" in inside(standby, "patronictl list | grep Leader"))
-        inside(standby, "patronictl restart postgres --force --role primary")
+    inside(standby, "patronictl edit-config --force --pg max_locks_per_transaction=70")
+    shop.wait("the primary knows the setting", lambda: "max_locks" in inside(standby, "patronictl list | grep Leader"))
+    inside(standby, "patronictl restart postgres --force --role primary")
+    shop.wait("all have it", lambda: all(try_sql(host, "SHOW max_locks_per_transaction").stdout == "70\n" for host in shop.hosts))
 
 
 @pytest.mark.full

@@ -72,7 +72,6 @@ class Facts(NamedTuple):
     has_committed: bool = True  # since it became the primary
     keeps_data: bool = False  # which may have commits that the database lacks
     unsafe: str = ""  # a setting with which it can lose commits
-    is_outgrown: bool = False  # It has stopped its replay, because a limit such as max_connections is higher on the primary.
     complaints: int = 0
     postmaster_silent: float = 0  # It neither answers nor starts processes. "Too many clients" is an answer.
     patroni_silent: float = 0
@@ -105,8 +104,6 @@ def why_end(facts: Facts) -> str:
         return "the postmaster hangs"
     if facts.patroni_silent >= PATRONI_HANGS:
         return "Patroni hangs"
-    if facts.is_outgrown:
-        return "it must start again with the primary's higher limits"
     if not facts.was_primary:
         return ""
     if facts.lock_unrenewed >= LOCK_AT_RISK:

@@ -9,7 +9,6 @@ import psutil
 import psycopg2
 
 import aside
-import tuning
 import volume
 import wal
 from rules import LATE, Log, Position, State
@@ -28,7 +27,6 @@ SELECT pg_is_in_recovery(),
        bool_or(backend_type = 'startup' AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')),
        bool_or(application_name = 'member commit' AND wait_event IN ('WALWrite', 'WalWrite', 'WalSync')),
        max(pid) FILTER (WHERE backend_type = 'walreceiver' AND wait_event ILIKE '%connect' AND backend_start < now() - interval '5 s'),
-       CASE WHEN pg_is_in_recovery() THEN pg_get_wal_replay_pause_state() = 'paused' END,
        (SELECT min(name || '=' || current_setting(name)) FROM unnest('{fsync,full_page_writes,synchronous_commit}'::text[]) name
         WHERE current_setting(name) NOT IN ('on', 'remote_apply')),
        substring(current_setting('primary_conninfo') FROM 'host=([^ ]+)')
@@ -43,7 +41,6 @@ class Look(NamedTuple):
     waits_for_disk: bool = False
     stuck_receiver: int | None = None  # the process that has been connecting to a primary for too long
     unsafe: str = ""
-    is_outgrown: bool = False
 
 
 class Session:
@@ -85,8 +82,7 @@ def look(session: Session) -> Look:
         has_had_data = aside.folders("old") or aside.folders("kept")
         return Look(Position(NAME, State.EMPTY if has_had_data else State.NEW, has_old_data=aside.can_take_back()))
     try:
-        is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver, is_paused, unsafe, upstream = session.row(LOOK)
-        is_outgrown = is_paused and any(int(session.row(f"SHOW {name}")[0]) < least for name, least in tuning.primary_limits().items())
+        is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver, unsafe, upstream = session.row(LOOK)
         log = wal.read(DATA, int(max(applied, received or 0) if is_standby else applied))
     except ERRORS:
         return Look(Position(NAME, State.UNKNOWN, volume.is_intact(), read_history(), is_forced=is_forced()))
@@ -99,7 +95,7 @@ def look(session: Session) -> Look:
     else:
         state = State.UNKNOWN  # After a start, it accepts queries before it has read all the log on its own disk.
     position = Position(NAME, state, volume.is_intact(), log, source or "", is_forced=is_forced(), upstream=upstream or "")
-    return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver, unsafe or "", bool(is_outgrown))
+    return Look(position, int(applied), bool(waits_for_log), bool(waits_for_disk), stuck_receiver, unsafe or "")
 
 
 def commit(session: Session) -> None:

@@ -191,7 +191,6 @@ class Watch:
             has_committed=self.confirmed > 0,
             keeps_data=bool(self.kept.get()),
             unsafe=look.unsafe,
-            is_outgrown=look.is_outgrown,
             complaints=keys.complaints if keys else 0,
             postmaster_silent=held("postmaster", self.silence.get()),
             patroni_silent=held("patroni", keys, keys.member_index if keys else 0),
