@@ -634,6 +634,12 @@ def test_a_bad_setting_fails_the_deploy_and_spares_the_primary(shop, text, why):
 
 
 @pytest.mark.variant
+@second_cluster
+def test_another_user_fails_the_deploy_with_the_reason(shop):
+    assert 'The database has no user "other"' in shop.deploy("--only", "postgres", "-e", "POSTGRES_USER=other", code=1).stderr
+
+
+@pytest.mark.variant
 def test_an_unsafe_setting_on_a_standby_turns_the_status_red(shop):
     first, standby, _ = shop.members()
     with shop.says(first, "runs with fsync=off"):

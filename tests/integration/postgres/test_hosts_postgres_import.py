@@ -7,7 +7,7 @@ from host_machines import form_cluster
 from hosts import Hosts, needs_hosts, wait_until
 from postgres_example import CLIENT_IMAGE, load_image, write_project
 
-pytestmark = [needs_hosts, pytest.mark.variant]
+pytestmark = needs_hosts
 
 SECONDS = 300
 PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
@@ -105,6 +105,7 @@ def test_an_ordinary_service_comes_over_and_no_client_sees_an_empty_database(tmp
         deploy(*importing)
         wait_for_orders()
         assert set(confirmed()) <= stored()
+        assert faering("app", "exec", "-T", "shop", "web", "--", "psql", "-Atc", "SELECT DISTINCT datcollate FROM pg_database").stdout == "C\n"
 
         faering("app", "rollback", "shop", "--yes")
         wait_for_orders()

@@ -236,6 +236,8 @@ class Member:
             yield
             self.pass_on_secret(patroni)
             facts = self.judge()
+            if self.watch.look().lacks_user:
+                sys.exit(f'The database has no user "{settings.USER}". POSTGRES_USER must name the user with which the database was created.')
             if why := rules.why_end(facts):
                 self.end(why)
                 yield from self.hand_over()

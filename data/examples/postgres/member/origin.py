@@ -1,6 +1,7 @@
 """Fills a new database from the server that POSTGRES_IMPORT_FROM names. No client can connect before that is complete."""
 import contextlib
 import itertools
+import json
 import os
 import shutil
 import socket
@@ -32,6 +33,17 @@ def state() -> str:
     return ask("SELECT system_identifier, txid_current_snapshot() FROM pg_control_system()")
 
 
+def locale_options() -> list[str]:
+    """For initdb. A dump has no encoding and no locale for the databases that initdb makes, and "postgres" is often the one in use."""
+    row = json.loads(ask("SELECT row_to_json(d) FROM (SELECT *, pg_encoding_to_char(encoding) AS charset FROM pg_database WHERE datname = 'postgres') d"))
+    options = [f"--encoding={row['charset']}", f"--lc-collate={row['datcollate']}", f"--lc-ctype={row['datctype']}"]
+    if provider := {"i": "icu", "b": "builtin"}.get(row.get("datlocprovider")):
+        options += [f"--locale-provider={provider}", f"--{provider}-locale={row.get('datlocale') or row['daticulocale']}"]
+    if row.get("daticurules"):
+        options.append(f"--icu-rules={row['daticurules']}")
+    return options
+
+
 def exists() -> bool:
     try:
         return bool(socket.gethostbyname(HOST))
@@ -50,7 +62,8 @@ def load(folder: Path) -> None:
             psql.stdin.writelines(itertools.takewhile(lambda line: line != own_role, dump.stdout))  # That role exists already.
             shutil.copyfileobj(dump.stdout, psql.stdin)
     if dump.returncode != 0 or psql.returncode != 0:
-        raise SystemExit(f"The import from {HOST} has failed, so no database was created. If an extension is missing, add it to POSTGRES_PACKAGES.")
+        raise SystemExit(f"The import from {HOST} has failed, so no database was created. "
+                         "If an extension is missing, add its package to POSTGRES_PACKAGES. For a locale, add locales-all.")
     if state() != before:
         raise SystemExit(f"{HOST} was written to during the import, so no database was created. Stop the clients that still reach it, and deploy again.")
     subprocess.run(["vacuumdb", "--all", "--analyze-only", "--quiet"], check=True)

@@ -12,7 +12,7 @@ import aside
 import volume
 import wal
 from rules import LATE, Log, Position, State
-from settings import DATA, NAME, PROBE, RUN, TAKE_OVER
+from settings import DATA, NAME, PROBE, RUN, TAKE_OVER, USER
 
 ERRORS = (OSError, psycopg2.Error, psutil.Error)
 SSL_REQUEST = struct.pack("!II", 8, 80877103)
@@ -41,6 +41,7 @@ class Look(NamedTuple):
     waits_for_disk: bool = False
     stuck_receiver: int | None = None  # the process that has been connecting to a primary for too long
     unsafe: str = ""
+    lacks_user: bool = False  # The database does not know POSTGRES_USER, and this member has never been able to log in.
 
 
 class Session:
@@ -84,8 +85,9 @@ def look(session: Session) -> Look:
     try:
         is_standby, applied, received, source, waits_for_log, waits_for_disk, stuck_receiver, unsafe, upstream = session.row(LOOK)
         log = wal.read(DATA, int(max(applied, received or 0) if is_standby else applied))
-    except ERRORS:
-        return Look(Position(NAME, State.UNKNOWN, volume.is_intact(), read_history(), is_forced=is_forced()))
+    except ERRORS as error:
+        lacks_user = f'role "{USER}" does not exist' in str(error) and not session.connection
+        return Look(Position(NAME, State.UNKNOWN, volume.is_intact(), read_history(), is_forced=is_forced()), lacks_user=lacks_user)
     if not is_standby:
         state = State.PRIMARY
     elif source:

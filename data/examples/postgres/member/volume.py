@@ -113,8 +113,9 @@ def create(member_password: str) -> None:
     """Creates the database. Nobody else can connect to it before it is complete."""
     remove(NEW)
     # After a takeover, commits wait until the standby has fetched the current segment of the log from its start. So segments are small.
-    options = ["--wal-segsize=1", *shlex.split(os.environ.get("POSTGRES_INITDB_ARGS", ""))]
-    subprocess.run(["initdb", "--data-checksums", "--auth=trust", "--no-instructions", f"--username={USER}", *options, NEW], check=True)
+    options = ["--wal-segsize=1", *(origin.locale_options() if origin.HOST else []), *shlex.split(os.environ.get("POSTGRES_INITDB_ARGS", ""))]
+    if subprocess.run(["initdb", "--data-checksums", "--auth=trust", "--no-instructions", f"--username={USER}", *options, NEW], check=False).returncode != 0:
+        raise SystemExit("initdb has failed, so no database was created. If a locale is missing, add locales-all to POSTGRES_PACKAGES.")
     tuning.add_to(NEW)
     subprocess.run(["pg_ctl", "start", "--silent", "--pgdata", NEW, "--options=-c listen_addresses="], check=True)
     if origin.HOST:
