@@ -33,7 +33,7 @@ class Replication:
         site.keep_password(site.exec(site.running.service, 'echo "$DB_PASSWORD"').strip())
         site.compose["include"] = ["faering:postgres"]
         services["old-db"] = services.pop("db")
-        services["migrate"]["depends_on"] = {"postgres": {"condition": "service_healthy", "required": False}}
+        services["migrate"]["depends_on"] = {"postgres": {"condition": "service_healthy"}}
         site.wanted = replace(site.wanted, images=())
         self.changes.deploy(site, lambda: self.person.type(f"{site.send(site.name)} -e POSTGRES_IMPORT_FROM=old-db"))
         del services["old-db"], site.compose["volumes"]

@@ -77,9 +77,10 @@ static int read_needs(Drafting *service, Error *error) {
                 if (other->kind == SERVICE_SCHEDULED)
                         return compose_refuse(service->project, all, name, error,
                                               "%s runs on a schedule, so %s cannot wait for it", name, service->name);
-                if (is_optional && app_list_add(json_object_get(service->unit, "optional"), name) < 0)
+                /* A service with the same data in each instance works although the machine of one is away. */
+                if ((is_optional || other->has_same_data) &&
+                    app_list_add(json_object_get(service->unit, "optional"), name) < 0)
                         return -ENOMEM;
-                /* With the same data on several machines, the key is there for just that case. */
                 if (is_optional && !other->has_same_data &&
                     compose_warn(service->project, how, "required",
                                  "%s waits for %s all the same, since that is deployed, unless its machine is away",

@@ -88,7 +88,7 @@ static int start_dependencies(OneOff *run) {
         StringList others;
         int code;
 
-        if (away)
+        if (away && !run->record->has_same_data) /* the run gets no instance's volume, and no instance's machine */
                 return ui_fail(app->ui, "nothing was changed: %s", away);
         if (run->no_dependencies || (app->state.pending && app->state.current))
                 return 0;
