@@ -164,15 +164,15 @@ json_t *copies_find(const json_t *copies, const char *id) {
         return json_find(copies, "id", id);
 }
 
-json_t *copies_find_replaced(const json_t *volume, const json_t *transfer) {
-        const char *id = json_text(transfer, "id");
+static json_t *find_replaced(const json_t *volume, Slice transfer) {
         json_t *copy, *found = NULL;
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy) {
                 const char *own = json_text(copy, "id");
 
-                if (str_starts_with(own, id) && str_equals(json_text(copy, "reason"), "replaced") &&
+                if (strncmp(own, transfer.data, transfer.length) == 0 &&
+                    str_equals(json_text(copy, "reason"), "replaced") &&
                     (!found || strlen(own) < strlen(json_text(found, "id"))))
                         found = copy;
         }
@@ -183,6 +183,17 @@ static bool looks_like_id(const char *text) {
         return strspn(text, "0123456789TZ") == ID_TIME_LENGTH && text[ID_TIME_LENGTH] == '-';
 }
 
+json_t *copies_find_replaced(const json_t *volume, const json_t *transfer) {
+        return find_replaced(volume, slice_from(json_text(transfer, "id")));
+}
+
+/* A rewind of instances with the same data leaves a copy for each. The one whose ID it has printed may be lost with its machine. */
+static json_t *find_sibling(const json_t *volume, const char *id) {
+        if (!volume_has_same_data(volume) || !looks_like_id(id) || !str_ends_with(id, "-replaced"))
+                return NULL;
+        return find_replaced(volume, (Slice){id, ID_TIME_LENGTH + 1 + strcspn(id + ID_TIME_LENGTH + 1, "-") + 1});
+}
+
 int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t **ret_copy, Error *error) {
         const json_t *copies = json_object_get(volume, "copies"), *oldest = NULL;
         const char *name = volume_title(volume);
@@ -191,7 +202,7 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
         size_t i;
         int r;
 
-        *ret_copy = copies_find(copies, when);
+        *ret_copy = copies_find(copies, when) ?: find_sibling(volume, when);
         if (*ret_copy)
                 return 0;
         if (looks_like_id(when))
