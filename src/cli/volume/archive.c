@@ -385,6 +385,13 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
         return volume_wait_started(group, json_object_get(command->volume, "sameData") ?: names);
 }
 
+/* APP.SERVICE, which is not the name of an application's own volume. */
+static bool looks_like_service(const char *name) {
+        const char *dot = strchr(name, '.');
+
+        return name[0] != '/' && dot && !strchr(dot + 1, '.') && !str_equals(dot, ".folder");
+}
+
 int volume_verb_import(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *target = NULL;
@@ -407,10 +414,15 @@ int volume_verb_import(void *group, VerbCall *call) {
         volume_name_normalize(name);
         if (volume_name_check(name, &error) < 0)
                 return fleet_refuse(group, "\"%s\" cannot be a volume: %s", name, error.text);
-        code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all);
+        code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all) ?: volume_check_namesake(group, command.all, name);
         if (code != 0)
                 return code;
         command.volume = fleet_find_volume(command.all, name) ?: volume_find_by_title(command.all, name);
+        if (!command.volume && looks_like_service(name))
+                fleet_complain(group,
+                               "warning: %s becomes a volume of its own. For a service with same_data, deploy first, "
+                               "and import then",
+                               name);
         if (command.volume && !json_object_get(command.volume, "copies"))
                 return fleet_fail(group, COPIES_UNKNOWN);
         return check_is_one(group, command.volume, name) ?: import(group, &command, target, fd, path);

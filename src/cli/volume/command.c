@@ -55,6 +55,24 @@ static void complain_of_unknown(FleetGroup *group, const json_t *all, const char
                                name, group->program);
 }
 
+int volume_check_namesake(FleetGroup *group, json_t *all, const char *name) {
+        const json_t *namesake = fleet_find_volume(all, name), *volume;
+        size_t i;
+
+        if (!namesake || json_array_size(json_object_get(namesake, "users")) > 0)
+                return 0;
+        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                const char *pattern = json_text(volume, "sameDataPattern");
+
+                if (str_starts_with(pattern, name) && str_starts_with(pattern + strlen(name), ".*"))
+                        return fleet_fail(group,
+                                          "%s is a volume that no service uses. For the data of the service, give "
+                                          "the name %s",
+                                          name, json_text(volume, "name"));
+        }
+        return 0;
+}
+
 /* Each includes the ones before it. */
 typedef enum Search { FIND_VOLUME, FIND_TITLE, FIND_LONE } Search;
 
@@ -65,6 +83,8 @@ static int find(FleetGroup *group, Search search, VolumeCommand *command) {
         if (code != 0)
                 return code;
         volume_name_normalize(name);
+        if (search >= FIND_TITLE && volume_check_namesake(group, command->all, name) != 0)
+                return CLI_FAILED;
         command->volume = fleet_find_volume(command->all, name);
         if (!command->volume && search >= FIND_TITLE)
                 command->volume = volume_find_by_title(command->all, name);

@@ -59,12 +59,15 @@ void volume_command_deinit(VolumeCommand *command);
 
 #define VOLUME_YES_OPTION(command) {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &(command).yes, NULL}
 
-/* Each sets `all` and `volume`. The last two also take the title of volumes with the same data. All but the first fail if the daemon's release does not know copies. The last also takes a
- * volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
+/* Each sets `all` and `volume`. The last two also take the title of volumes with the same data. All but the first fail if the
+ * daemon's release does not know copies. The last also takes a volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
 int volume_command_find(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_copies(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_data(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_lone(FleetGroup *group, VolumeCommand *command);
+
+/* Fails if the name is that of an unused volume, and would otherwise be the title of volumes with the same data. */
+int volume_check_namesake(FleetGroup *group, json_t *all, const char *name);
 
 /* Such a stand-in for the volume, or NULL if it has no lone copies. The caller owns it. */
 json_t *volume_of_lone_copies(const json_t *all, const char *name);
