@@ -26,31 +26,47 @@ static void list_others(const Judge *judge, const json_t *volume, Buffer *to) {
                 text_list(to, machine_names_label(&judge->names, json_item(machines, i)).text);
 }
 
-/* The problem of a machine that is down has the command that removes it. */
-static const char *advise_on_missing(bool is_removed) {
-        if (is_removed)
-                return "It starts empty as soon as a machine can take it. \"faering cluster token\" prints the command "
-                       "that adds one.";
-        return "The instance returns with that machine. If you remove the machine, the instance starts empty on "
-               "another.";
+typedef enum Absence { ABSENCE_NONE, ABSENCE_AWAY, ABSENCE_REMOVED, ABSENCE_CORDONED } Absence;
+
+static Absence absence_of(const Judge *judge, const json_t *volume) {
+        const json_t *home = json_find(judge->machines, "id", json_text(volume, "machine"));
+        const char *state = json_text(home, "state");
+
+        if (str_equals(json_text(volume, "state"), "away") && !json_flag(volume, "present"))
+                return home ? ABSENCE_AWAY : ABSENCE_REMOVED;
+        return str_equals(state, "cordoned") || str_equals(state, "draining") ? ABSENCE_CORDONED : ABSENCE_NONE;
+}
+
+/* The problem of a machine that is down has the command that removes it. A heap string; NULL without memory. */
+static char *advise_on_missing(Absence absence, const char *machine) {
+        if (absence == ABSENCE_CORDONED)
+                return str_printf("\"faering machine uncordon %s\" lets it start again.", machine);
+        if (absence == ABSENCE_REMOVED)
+                return strdup("It starts empty as soon as a machine can take it. \"faering cluster token\" prints the "
+                              "command that adds one.");
+        return strdup("The instance returns with that machine. If you remove the machine, the instance starts empty on "
+                      "another.");
 }
 
 bool judge_missing_instance(Judge *judge, const json_t *trouble) {
+        static const char *const phrases[] = {
+                [ABSENCE_AWAY] = "is away", [ABSENCE_REMOVED] = "was removed", [ABSENCE_CORDONED] = "is cordoned"};
         const char *unit = json_text(trouble, "unit");
         const json_t *volume = judge_find_spare_volume(judge, unit);
+        const Absence absence = volume ? absence_of(judge, volume) : ABSENCE_NONE;
         _cleanup_buffer_ Buffer others = BUFFER_INIT;
-        bool is_removed;
 
-        if (!volume || !str_equals(json_text(trouble, "condition"), "waiting") ||
-            !str_equals(json_text(volume, "state"), "away") || json_flag(volume, "present"))
+        if (absence == ABSENCE_NONE || !str_equals(json_text(trouble, "condition"), "waiting"))
                 return false;
-        is_removed = !json_find(judge->machines, "id", json_text(volume, "machine"));
         list_others(judge, volume, &others);
-        judge_add_problem(judge, PROBLEM_INSTANCE, unit,
-                          str_printf("%s is missing, because %s %s. Its service goes on, and has all its data on %s.",
-                                     unit, is_removed ? "its machine" : copies_place(&judge->names, volume).text,
-                                     is_removed ? "was removed" : "is away", text_of(&others)),
-                          strdup(advise_on_missing(is_removed)));
+        judge_add_problem(
+                judge, PROBLEM_INSTANCE, unit,
+                str_printf("An instance of %.*s@.service is missing, because %s %s. The service goes on, and "
+                           "has all its data on %s.",
+                           (int)strcspn(unit, "@"), unit,
+                           absence == ABSENCE_REMOVED ? "its machine" : copies_place(&judge->names, volume).text,
+                           phrases[absence], text_of(&others)),
+                advise_on_missing(absence, copies_place(&judge->names, volume).text));
         return true;
 }
 

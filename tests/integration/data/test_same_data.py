@@ -94,6 +94,13 @@ def test_recovery_for_the_whole_application_passes_over_it(tmp_path):
     assert done.returncode == 0 and done.stdout.count("RecoverAfter=") == 1 and done.stdout.count("SameData=true") == 1, done.stdout + done.stderr
 
 
+def test_a_client_does_not_require_each_instance(tmp_path):
+    db = {"image": "bb", "volumes": ["/rows"], "scale": 3, "x-faering": {"same_data": True}}
+    plain, optional = (printed(tmp_path, {"services": {"db": db, "web": {"image": "bb", "depends_on": {"db": {"condition": "service_started", **keys}}}}})
+                       for keys in ({}, {"required": False}))
+    assert "Optional=shop-db@.service" in plain.stdout and plain.stderr == optional.stderr == "", plain.stdout + plain.stderr
+
+
 def test_a_first_deploy_without_copies_says_so(shop):
     said = shop.deploy()
     assert "The data of db has no copy. A mistake reaches all its instances" in said and "lost with its machine" not in said
@@ -173,28 +180,50 @@ def test_an_export_and_an_import_and_a_drill_mean_all(shop):
     assert shop.faering("volume drill shop").count("has passed") == 1
 
 
+def test_an_import_before_the_deploy_warns_and_takes_the_name_from_no_service(shop):
+    early = shop.machines.run("m1", "sh", "-c", "tar -C /root/new -c . | faering volume import stage.db")
+    assert early.returncode == 0 and "becomes a volume of its own" in early.stderr, early.stderr
+    stage = Shop(shop.machines, "stage", {"db": DB})
+    stage.deploy()
+    for words in ("import stage.db /dev/null --yes", "copy stage.db", "rewind stage.db --to latest --yes"):
+        assert "For the data of the service, give the name stage.db.1." in shop.faering(f"volume {words}", 1)
+    shop.faering("volume remove stage.db --yes")
+    shop.machines.sh("m1", "tar -C /root/new -c . | faering volume import stage.db --yes")
+    assert stage.rows() == ["d"] * 3
+    shop.faering("app remove stage --volumes --yes")
+
+
 def test_a_drain_leaves_an_instance_that_has_no_other_place(shop):
     home = shop.homes()[2]
     said = shop.faering(f"machine drain {home} --with-data")
     assert "stays, as no other machine can take its instance" in said and "volumes whose data other instances have, too" in said
-    shop.faering(f"machine uncordon {home}")
+    missing = wait_for("it is missing", shop.problems, lambda problems: "instance-missing" in problems)["instance-missing"]
+    assert missing["text"].startswith(f"An instance of db of shop is missing, because {home} is cordoned. The service goes on")
+    shop.faering(re.search('"faering (.*)"', missing["next"])[1])
     shop.wait_green()
 
 
 def test_a_missing_instance_is_no_outage_and_is_replaced_without_its_name(shop):
-    lost = shop.homes()[2]
+    shop.faering("volume copy shop.db")
+    shop.fill("e1", "e2", "e3")
+    undo = re.search("To undo this: faering (.*)", shop.faering("volume rewind shop.db --to latest --yes"))[1]
+    lost, next_primary, _ = shop.homes()
+    shop.give_role(next_primary)
     shop.machines.pull_plug(lost)
     problems = wait_for("it is missing", shop.problems, lambda problems: "instance-missing" in problems and "machine-down" in problems)
     assert not {"home-away", "waiting", "role"} & set(problems) and not any(one["visitorsAffected"] for one in problems.values())
     assert "is away. Bring that machine back" in shop.faering("volume rewind shop.db --to latest --yes", 1)
-    assert "still has this data" in shop.faering(f"volume recover {shop.volumes()[2]['name']} --yes", 1)
+    assert "still has this data" in shop.faering(f"volume recover {shop.volumes()[0]['name']} --yes", 1)
+    assert "scratch" in shop.faering("app run -T shop db -- echo scratch")
 
     shop.faering(f"volume forget {lost} --yes")
     wait_for("it waits for a machine", lambda: "was removed" in shop.problems()["instance-missing"]["text"])
-    assert "no machine is left on which shop-db@3.service" in shop.faering("volume rewind shop.db --to latest --yes", 1)
+    assert "no machine is left on which shop-db@1.service" in shop.faering("volume rewind shop.db --to latest --yes", 1)
     shop.faering("machine uncordon m5")
-    wait_for("it runs on the new machine", lambda: (row := shop.ps()["db.3"])["machine"] == "m5" and row["state"] == "running")
-    assert shop.rows() == ["d", "d", ""]
+    wait_for("it runs on the new machine", lambda: (row := shop.ps()["db.1"])["machine"] == "m5" and row["state"] == "running")
+    assert shop.rows() == ["", "d", "d"]
+    shop.faering(f"{undo} --yes")
+    assert shop.rows() == ["e2", "e2", "e3"]
 
 
 @pytest.mark.full
