@@ -24,7 +24,7 @@ typedef struct Birth {
         const SpawnRequest *request;
         ProcessTitle title;
         pid_t shim;
-        bool is_known;       /* whoever asked has been told of the child */
+        bool is_unknown;     /* whoever asked could not be told of the child */
         ChildReport failure; /* step NONE: its program runs */
 } Birth;
 
@@ -72,9 +72,11 @@ static int be_child(void *userdata) {
         Birth *birth = userdata;
 
         set_title(birth->title, getpid(), birth->request); /* the shim's: whoever has heard of it finds it by that */
-        birth->is_known = tell_born(birth->request, birth->shim, getpid());
-        if (birth->is_known)
+        /* Only a failure is noted: whoever has heard of the child may kill it before it runs another line. */
+        if (tell_born(birth->request, birth->shim, getpid()))
                 birth->failure = child_run(&birth->request->process, NULL, STDIN_FILENO);
+        else
+                birth->is_unknown = true;
         _exit(process_step_exit_status((ProcessStep)birth->failure.step));
 }
 
@@ -87,7 +89,7 @@ static pid_t make_child(const SpawnRequest *request, ProcessTitle title) {
                 unit_shim_tell(request->control, &(UnitShimMessage){.kind = UNIT_SHIM_REFUSED, .failure = errno}, NULL, 0);
                 return 0;
         }
-        if (!birth.is_known)
+        if (birth.is_unknown)
                 return 0;
         if (birth.failure.step == PROCESS_STEP_NONE)
                 unit_shim_tell(request->control, &(UnitShimMessage){.kind = UNIT_SHIM_EXECUTED}, NULL, 0);
