@@ -155,8 +155,7 @@ static void explain_no_machine(const RestorePart *part, const char *names, bool 
 
 static void explain_unbound(const char *names, bool advises) {
         printf("The services of %s name machines or metadata that this cluster lacks, so they wait although "
-               "the data "
-               "comes back.%s\n",
+               "the data comes back.%s\n",
                names,
                advises ? " Deploy them again with other \"machines\", or add such a machine and move the "
                          "volume there."
@@ -177,8 +176,7 @@ static void explain_hindrance(const Restoring *restoring, const RestorePart *par
                 explain_other_data(restoring, part, advises);
         else if (part->hindrance == HINDRANCE_NO_ROOM)
                 printf("There is no room for %s. A volume needs %s on a machine where its services can run, and the "
-                       "copy as "
-                       "much on any.%s\n",
+                       "copy as much on any.%s\n",
                        text_of(&names), copies_size(part->bytes).text,
                        advises ? " Add a machine or make room, and run this command again." : "");
         else if (part->hindrance == HINDRANCE_NO_MACHINE)

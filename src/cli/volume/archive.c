@@ -414,9 +414,11 @@ int volume_verb_import(void *group, VerbCall *call) {
         volume_name_normalize(name);
         if (volume_name_check(name, &error) < 0)
                 return fleet_refuse(group, "\"%s\" cannot be a volume: %s", name, error.text);
-        code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all) ?: volume_check_namesake(group, command.all, name);
+        code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all);
         if (code != 0)
                 return code;
+        if (volume_check_namesake(group, command.all, name) != 0)
+                return CLI_FAILED;
         command.volume = fleet_find_volume(command.all, name) ?: volume_find_by_title(command.all, name);
         if (!command.volume && looks_like_service(name))
                 fleet_complain(group,

@@ -60,7 +60,8 @@ void volume_command_deinit(VolumeCommand *command);
 #define VOLUME_YES_OPTION(command) {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &(command).yes, NULL}
 
 /* Each sets `all` and `volume`. The last two also take the title of volumes with the same data. All but the first fail if the
- * daemon's release does not know copies. The last also takes a volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
+ * daemon's release does not know copies. The last also takes a volume that the cluster lacks, if there are copies of it; that
+ * has only "name" and "copies". */
 int volume_command_find(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_copies(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_data(FleetGroup *group, VolumeCommand *command);

@@ -175,7 +175,9 @@ static int find_common_standing(const Registry *registry, const Picture *picture
                 standing.failure = find_failure(registry, &group, chosen->home);
                 standing.home = chosen->home;
         }
-        replicas_foreach(replicas, replica) if (!str_equals(replica->home ?: "", standing.home)) standing.home = "";
+        replicas_foreach (replicas, replica)
+                if (!str_equals(replica->home ?: "", standing.home))
+                        standing.home = "";
         *ret = standing;
         return 0;
 }
@@ -197,14 +199,17 @@ static void write_title(JsonWriter *json, const Registry *registry, const Replic
 static void write_replicas(JsonWriter *json, const Replicas *replicas, const char *name) {
         bool is_ready_elsewhere = false;
 
-        replicas_foreach(replicas, replica) is_ready_elsewhere |= replica->home && !str_equals(replica->volume, name);
+        replicas_foreach (replicas, replica)
+                is_ready_elsewhere |= replica->home && !str_equals(replica->volume, name);
         json_field_bool(json, "readyElsewhere", is_ready_elsewhere);
         json_field_array(json, "sameData");
-        replicas_foreach(replicas, replica) json_write_string(json, slice_from(replica->volume));
+        replicas_foreach (replicas, replica)
+                json_write_string(json, slice_from(replica->volume));
         json_end_array(json);
         json_field_array(json, "alsoOn");
-        replicas_foreach(replicas, replica) if (replica->works && replica->home && !str_equals(replica->volume, name))
-                json_write_string(json, slice_from(replica->home));
+        replicas_foreach (replicas, replica)
+                if (replica->works && replica->home && !str_equals(replica->volume, name))
+                        json_write_string(json, slice_from(replica->home));
         json_end_array(json);
 }
 

@@ -97,7 +97,7 @@ static bool judge_replicas(const Loss *loss, const Replicas *replicas, Cost *cos
         size_t left = 0, lost = 0;
         bool loses_role = false;
 
-        replicas_foreach(replicas, replica) {
+        replicas_foreach (replicas, replica) {
                 const bool is_lost = replica->home && !survives(loss, replica->home);
 
                 left += replica->works && !is_lost;

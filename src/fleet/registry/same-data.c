@@ -61,12 +61,16 @@ int replicas_find(const Registry *registry, const Picture *picture, const char *
 }
 
 const Replica *replicas_of_volume(const Replicas *replicas, const char *volume) {
-        replicas_foreach(replicas, replica) if (str_equals(replica->volume, volume)) return replica;
+        replicas_foreach (replicas, replica)
+                if (str_equals(replica->volume, volume))
+                        return replica;
         return NULL;
 }
 
 bool replicas_can_spare(const Replicas *replicas, const char *volume) {
-        replicas_foreach(replicas, replica) if (replica->works && !str_equals(replica->volume, volume)) return true;
+        replicas_foreach (replicas, replica)
+                if (replica->works && !str_equals(replica->volume, volume))
+                        return true;
         return false;
 }
 
@@ -120,8 +124,9 @@ const Replica *replicas_choose(const Registry *registry, const Replicas *replica
         const char *copied_last = last ? replicas_name_in(&last->manifest, replicas->pattern) : "";
         const Replica *best = NULL;
 
-        replicas_foreach(replicas, replica) if (replica->home &&
-                                                (!best || is_better_source(replica, best, copied_last))) best = replica;
+        replicas_foreach (replicas, replica)
+                if (replica->home && (!best || is_better_source(replica, best, copied_last)))
+                        best = replica;
         return best;
 }
 
@@ -134,9 +139,8 @@ int replicas_amend_case(const Registry *registry, const Picture *picture, Volume
                 return 0;
         volume->is_spare = replicas_can_spare(&replicas, volume->name);
         volume->has_copy = replicas_best_copy(registry, replicas.pattern) != NULL;
-        replicas_foreach(&replicas,
-                         replica) if (replica->home &&
-                                      !str_equals(replica->volume, volume->name)) /* a recovery would be refused */
-                volume->has_copy = false;
+        replicas_foreach (&replicas, replica)
+                if (replica->home && !str_equals(replica->volume, volume->name)) /* a recovery would be refused */
+                        volume->has_copy = false;
         return 0;
 }

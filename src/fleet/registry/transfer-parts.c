@@ -203,7 +203,7 @@ int registry_plan_parts(const Registry *registry, const Picture *picture, const 
         r = check_releases(&planning);
         if (r < 0)
                 return r;
-        replicas_foreach(&planning.replicas, replica) {
+        replicas_foreach (&planning.replicas, replica) {
                 const char *place = find_fixed_place(&planning, replica);
 
                 r = check_replica(&planning, replica) ?: registry_check_takes_data(registry, place ?: "", error);
@@ -219,7 +219,8 @@ int registry_plan_parts(const Registry *registry, const Picture *picture, const 
         named = replicas_of_volume(&planning.replicas, order->name);
         lead->lead = lead->id;
         r = fill_part(&planning, named, lead);
-        replicas_foreach(&planning.replicas, replica) if (r == 0 && replica != named) r =
-                add_follower(&planning, replica, lead);
+        replicas_foreach (&planning.replicas, replica)
+                if (r == 0 && replica != named)
+                        r = add_follower(&planning, replica, lead);
         return r;
 }

@@ -14,7 +14,7 @@ ReplicaTurn replica_turn(const JobView *view, const Replicas *replicas, const ch
 
         if (!chosen || !str_equals(chosen->volume, volume))
                 return TURN_OF_OTHER;
-        replicas_foreach(replicas, replica) {
+        replicas_foreach (replicas, replica) {
                 if (is_launched(replica) && !chosen->works)
                         return TURN_OF_OTHER;
                 if (is_launched(replica) && replica->roles < chosen->roles)
