@@ -6,12 +6,13 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 from collections.abc import Iterator
 
 import pytest
 from applications import Application, prepare, service
-from copies import NAMED_VOLUMES
+from copies import NAMED_VOLUMES, SHELF
 from fleets import wait_for
 from machines import Machines
 from released_build import older_programs, upgrade_programs
@@ -124,6 +125,22 @@ def test_one_instance_without_a_role_is_copied(shop):
         assert f"Copied {copied['name']} to" in shop.faering(f"volume copy {holder['name']}")
     shop.give_role(first["hostname"])
     shop.wait_green()
+
+
+def test_the_copies_of_all_instances_are_thinned_out_as_one_history(shop):
+    """As copies of one volume, the last of each hour stays. If each instance had a history of its own, all would."""
+    newest = shop.copies("schedule", "request")[0]
+    shelf = shop.machines.directory / newest["hostname"] / SHELF.lstrip("/")
+    manifest = (shelf / newest["id"] / "copy.json").read_text()
+    hour_end = newest["at"] - newest["at"] % 3_600_000 - 3_600_000
+    for number, row in enumerate(shop.volumes() * 2, 1):
+        shutil.copytree(shelf / newest["id"], shelf / ".next")
+        (shelf / ".next/data" / newest["source"]).rename(shelf / ".next/data" / row["name"])
+        planted = {"id": f"2-{number}", "at": hour_end - 1000 * number, "reason": "schedule"}
+        (shelf / ".next/copy.json").write_text(json.dumps(json.loads(manifest.replace(newest["source"], row["name"])) | planted))
+        (shelf / ".next").rename(shelf / f"2-{number}")
+    left = wait_for("the older ones are gone", lambda: {name for name in os.listdir(shelf) if name.startswith("2-")}, lambda names: names <= {"2-1", "2-2"})
+    assert "2-1" in left and (shelf / newest["id"]).exists()
 
 
 def test_the_loss_of_one_machine_costs_no_data(shop):
