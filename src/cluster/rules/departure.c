@@ -41,22 +41,34 @@ void departure_deinit(Departure *departure) {
 
 /* ---- what the machine has ---- */
 
-/* A machine's last reports outlast it. */
-static bool has_same_data(const Keys *reports, const char *name) {
-        for (size_t i = 0; i < reports->values.length; i++) {
-                const bool is_meant = str_equals(strrchr(reports->paths.items[i], '/') + 1, name);
-                json_auto_t *report = is_meant ? json_loads(reports->values.items[i], 0, NULL) : NULL;
+/* Whether the key lies directly in a directory of that name, which is given with its slashes. */
+static bool is_key_in(const char *path, const char *folder) {
+        const char *found = strstr(path, folder);
 
-                if (json_flag(report, "sameData"))
-                        return true;
+        return found && !strchr(found + strlen(folder), '/');
+}
+
+/* Volume → the pattern of all with the same data, from the reports among `keys`, which outlast their machines. NULL without memory. */
+static json_t *list_patterns(const Keys *keys) {
+        json_auto_t *patterns = json_object();
+
+        for (size_t i = 0; i < keys->values.length; i++) {
+                const char *path = keys->paths.items[i];
+                const bool is_report = is_key_in(path, "/" FLEET_REPORTS_KEY "/");
+                json_auto_t *report = is_report ? json_loads(keys->values.items[i], 0, NULL) : NULL;
+
+                if (*json_text(report, "sameData") &&
+                    json_object_set(patterns, strrchr(path, '/') + 1, json_object_get(report, "sameData")) < 0)
+                        return NULL;
         }
-        return false;
+        return take_ptr(patterns);
 }
 
 static int list_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Holdings *holdings,
                         Error *error) {
         const Key own = key_in(key_in(key_in(prefix, "machines").text, id).text, FLEET_REPORTS_KEY);
         _cleanup_keys_ Keys volumes = {0}, reports = {0};
+        json_auto_t *patterns = NULL;
         int r = system_get(system, STORE_HERE, key_in(prefix, FLEET_VOLUMES_KEY).text, freshness, &volumes, error);
 
         if (r < 0 || volumes.values.length == 0)
@@ -64,12 +76,15 @@ static int list_volumes(System *system, Freshness freshness, const char *prefix,
         r = system_get(system, STORE_HERE, own.text, freshness, &reports, error);
         if (r < 0)
                 return r;
+        patterns = list_patterns(&reports);
+        if (!patterns)
+                return -ENOMEM;
         for (size_t i = 0; i < volumes.values.length; i++) {
                 json_auto_t *volume = json_loads(volumes.values.items[i], 0, NULL);
                 const char *name = json_text(volume, "name");
 
                 if (str_equals(json_text(volume, "machine"), id))
-                        text_list(has_same_data(&reports, name) ? &holdings->replicas : &holdings->volumes, name);
+                        text_list(json_object_get(patterns, name) ? &holdings->replicas : &holdings->volumes, name);
         }
         return buffer_failed(&holdings->volumes) ?: buffer_failed(&holdings->replicas);
 }
@@ -97,21 +112,18 @@ static int list_former_volumes(System *system, Freshness freshness, const char *
         return buffer_failed(names);
 }
 
-/* Whether the key lies directly in a directory of that name, which is given with its slashes. */
-static bool is_key_in(const char *path, const char *folder) {
-        const char *found = strstr(path, folder);
-
-        return found && !strchr(found + strlen(folder), '/');
-}
-
-/* Counts a copy for each of its volumes. `counts` has for each name the number of its "copies", and the rank of the "newest". */
-static int count_copy(json_t *counts, const json_t *copy) {
+/*
+ * Counts a copy for each of its volumes, or for their `patterns`. `counts` has for each name the number of its "copies", and
+ * the rank of the "newest".
+ */
+static int count_copy(json_t *counts, const json_t *copy, const json_t *patterns) {
         const json_int_t rank = max_of(json_int(copy, "at"),
                                        (json_int_t)min_of(json_amount(copy, "after"), (uint64_t)INT64_MAX - 1) + 1);
-        const char *name;
+        const char *volume;
         json_t *generation;
 
-        json_object_foreach (json_object_get(copy, "volumes"), name, generation) {
+        json_object_foreach (json_object_get(copy, "volumes"), volume, generation) {
+                const char *name = json_string_value(json_object_get(patterns, volume)) ?: volume;
                 const json_t *before = json_object_get(counts, name);
                 json_t *after = json_pack("{s:I, s:I}", "copies", json_int(before, "copies") + 1, "newest",
                                           max_of(json_int(before, "newest"), rank));
@@ -124,10 +136,12 @@ static int count_copy(json_t *counts, const json_t *copy) {
 
 /* `machines` has all keys below that directory, and `own` is the directory of this machine's copies. */
 static int list_copies(const Keys *machines, const char *own, Holdings *holdings) {
-        json_auto_t *here = json_object(), *elsewhere = json_object();
+        json_auto_t *here = json_object(), *elsewhere = json_object(), *patterns = list_patterns(machines);
         const char *name;
         json_t *count;
 
+        if (!patterns)
+                return -ENOMEM;
         for (size_t i = 0; i < machines->values.length; i++) {
                 const char *path = machines->paths.items[i];
                 json_auto_t *copy = is_key_in(path, "/" FLEET_COPIES_KEY "/")
@@ -139,7 +153,7 @@ static int list_copies(const Keys *machines, const char *own, Holdings *holdings
 
                 if (is_leftover && is_here)
                         text_list(&holdings->leftovers, json_text(copy, "id"));
-                if (!is_leftover && count_copy(is_here ? here : elsewhere, copy) < 0)
+                if (!is_leftover && count_copy(is_here ? here : elsewhere, copy, patterns) < 0)
                         return -ENOMEM;
         }
         json_object_foreach (here, name, count) {

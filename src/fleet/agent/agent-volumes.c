@@ -147,7 +147,7 @@ static void send_report(Agent *agent, const char *name, const VolumeReport *repo
 static bool report_equals(const VolumeReport *a, const VolumeReport *b) {
         return a->found.content == b->found.content && a->found.mark == b->found.mark &&
                a->found.seen == b->found.seen && str_equals(a->problem, b->problem) && a->harm == b->harm &&
-               a->has_same_data == b->has_same_data && volume_fence_equals(&a->fence, &b->fence);
+               str_equals(a->same_data ?: "", b->same_data ?: "") && volume_fence_equals(&a->fence, &b->fence);
 }
 
 /* The answer of a machine that is not the settled home would let the next home start. */
@@ -158,10 +158,10 @@ static bool must_withhold(Agent *agent, const RegistryVolume *volume) {
         return !(agent->illness.verdict.ill & ILLNESSES_OF_BROKEN_DISK) || !agent_fence_silences(agent, volume);
 }
 
-static bool has_same_data(const Agent *agent, const char *volume) {
+static const char *find_same_data(const Agent *agent, const char *volume) {
         const Picture *picture = agent->fence.cluster ? cluster_picture(agent->fence.cluster) : NULL;
 
-        return picture && picture_same_data(picture, volume);
+        return picture ? picture_same_data(picture, volume) : NULL;
 }
 
 /* `self` NULL: nothing may be written now. */
@@ -193,7 +193,7 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         report.fence = fence;
         if (str_equals(volume->record.machine, agent->machine))
                 report.harm = agent_illness_harms_volume(agent, volume->name);
-        report.has_same_data = home && has_same_data(agent, volume->name);
+        report.same_data = home ? find_same_data(agent, volume->name) : NULL;
         told = registry_answer(agent->registry, self, volume);
         if (told && report_equals(told, &report))
                 return;

@@ -148,6 +148,7 @@ void volume_report_deinit(VolumeReport *report) {
         volume_fence_deinit(&report->fence);
         free((char *)report->epoch);
         free((char *)report->problem);
+        free((char *)report->same_data);
         *report = (VolumeReport){0};
 }
 
@@ -164,8 +165,8 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
                 json_field_string(&json, "problem", report->problem);
         if (report->fence.ttl_sec > 0)
                 write_fence(&json, &report->fence);
-        if (report->has_same_data)
-                json_field_bool(&json, "sameData", true);
+        if (report->same_data)
+                json_field_string(&json, "sameData", report->same_data);
         if (report->harm != VOLUME_UNHARMED)
                 json_field_string(&json, "harm", volume_harm_names[report->harm]);
         json_end_object(&json);
@@ -176,8 +177,8 @@ int volume_report_read(const char *text, VolumeReport *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
         size_t content = json_word(object, "content", content_names, ARRAY_SIZE(content_names));
         const size_t harm = json_word(object, "harm", volume_harm_names, VOLUME_HARMS);
-        VolumeReport report = {.harm = harm == VOLUME_HARMS ? VOLUME_UNHARMED : (VolumeHarm)harm,
-                               .has_same_data = json_flag(object, "sameData")};
+        const char *pattern = json_text(object, "sameData");
+        VolumeReport report = {.harm = harm == VOLUME_HARMS ? VOLUME_UNHARMED : (VolumeHarm)harm};
 
         if (content == ARRAY_SIZE(content_names) || !read_number(object, "asked", INT64_MAX, &report.asked) ||
             !read_number(object, "mark", VOLUME_GENERATION_MAX, &report.found.mark) ||
@@ -186,7 +187,9 @@ int volume_report_read(const char *text, VolumeReport *ret) {
         report.found.content = (VolumeContent)content;
         report.epoch = strdup(json_text(object, "epoch"));
         report.problem = strdup(json_text(object, "problem"));
-        if (!report.epoch || !report.problem || read_fence(json_object_get(object, "fence"), &report.fence) < 0) {
+        report.same_data = *pattern ? strdup(pattern) : NULL;
+        if (!report.epoch || !report.problem || (*pattern && !report.same_data) ||
+            read_fence(json_object_get(object, "fence"), &report.fence) < 0) {
                 volume_report_deinit(&report);
                 return -ENOMEM;
         }

@@ -88,7 +88,7 @@ typedef struct VolumeReport {
         const char *problem; /* why it could not look, or mark; "": none */
         VolumeFence fence;
         VolumeHarm harm;
-        bool has_same_data; /* from the home: a unit with SameData= names it. This tells those who do not ask fleet */
+        const char *same_data; /* from the home: its pattern of SameData=, for those who do not ask fleet; NULL: none */
 } VolumeReport;
 
 typedef struct CensusEntry {

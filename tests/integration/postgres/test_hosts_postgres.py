@@ -533,6 +533,23 @@ def test_a_copy_spares_the_primary_and_is_drilled_and_rewound_to_as_printed(shop
 
 
 @second_cluster
+def test_the_removal_of_a_machine_counts_the_copies_of_all_members_together(shop):
+    first, *standbys = shop.members()
+    for standby in standbys:
+        with stopped(standby):
+            shop.faering("volume", "copy", "shop.postgres")
+        shop.wait_whole()
+    copies = [copy for copy in json.loads(shop.faering("volume", "copies", "shop.postgres", "-o", "json").stdout) if copy["reason"] != "replaced"]
+    assert len({copy["source"] for copy in copies}) > 1
+    holder = copies[0]["hostname"]
+    asker = next(host for host in (first, *standbys) if host.ok("hostname").strip() != holder)
+    plan = asker.run("sh", "-c", f"echo n | NO_COLOR=1 script -qc 'faering machine remove {holder}' /dev/null").stdout
+    held = sum(copy["hostname"] == holder for copy in copies)
+    assert re.search(rf"of these volumes: shop\.postgres\.\*\.\S+ \({held} of {len(copies)}[,)]", plan), plan
+    assert "Other instances hold the same data" in plan and "DOWNTIME" not in plan and "nothing was changed" in plan, plan
+
+
+@second_cluster
 @pytest.mark.parametrize("harm, why", [
     ("true", ""),
     ("rm -r ./*", "has no database"),
