@@ -414,6 +414,16 @@ void execs_start_waiting(Container *container) {
                 start_now(exec);
 }
 
+bool execs_are_launching(const Container *container) {
+        map_foreach (&container->engine->execs, entry) {
+                const Exec *exec = entry->value;
+
+                if (exec->container == container && exec->started && !exec->running && !exec->over && !exec->ended)
+                        return true;
+        }
+        return false;
+}
+
 int exec_resize(Exec *exec, uint16_t rows, uint16_t columns) {
         exec->rows = rows;
         exec->columns = columns;

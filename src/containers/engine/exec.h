@@ -45,6 +45,9 @@ Exec *exec_find(Engine *engine, const char *id);
 /* Starts those that have waited for the end of a brief pause, if that is over. */
 void execs_start_waiting(Container *container);
 
+/* Whether the runtime is about to start a client's command in the container. Health checks do not count. */
+bool execs_are_launching(const Container *container);
+
 /* `done` when it runs, or cannot. */
 void exec_start(Exec *exec, EngineCall *call);
 int exec_resize(Exec *exec, uint16_t rows, uint16_t columns);

@@ -13,6 +13,7 @@ enum {
         PIDS_MAX = 4194304,  /* the kernel's own limit; crun 1.8 fails on -1 */
         FREEZE_SECONDS = 10, /* as long as runc waits with cgroup v2 */
         FREEZE_STEP_MSEC = 10,
+        LAUNCH_SECONDS = 3, /* that a brief pause waits for execs */
 };
 
 /* ---- pause ---- */
@@ -65,7 +66,7 @@ static void end_pause(Container *container, int r, const Error *error) {
         end(container, r, error);
 }
 
-/* The engine's own wait for the freezer, after the runtime has given up. */
+/* The engine's own wait: for execs before the runtime pauses, or for the freezer after the runtime has given up. */
 typedef struct Freezing {
         uv_timer_t timer;
         Engine *engine;
@@ -80,6 +81,13 @@ static void on_freezing_closed(uv_handle_t *timer) {
 
         free(freezing->folder);
         free(freezing);
+}
+
+static void start_looking(Freezing *freezing, uv_timer_cb look) {
+        (void)uv_timer_init(freezing->engine->loop, &freezing->timer);
+        freezing->timer.data = freezing;
+        (void)uv_timer_start(&freezing->timer, look, 0, FREEZE_STEP_MSEC);
+        freezing->container->readers++;
 }
 
 static void on_freezing_step(uv_timer_t *timer) {
@@ -116,10 +124,48 @@ static void on_paused(Container *container, void *userdata, int r, const Error *
                                .folder = take_ptr(folder),
                                .deadline = clock_monotonic() + FREEZE_SECONDS * USEC_PER_SEC,
                                .refusal = *error};
-        (void)uv_timer_init(container->engine->loop, &freezing->timer);
-        freezing->timer.data = freezing;
-        (void)uv_timer_start(&freezing->timer, on_freezing_step, 0, FREEZE_STEP_MSEC);
-        container->readers++;
+        start_looking(freezing, on_freezing_step);
+}
+
+static void have_runtime_pause(Container *container) {
+        static const char *const argv[] = {"pause", NULL};
+        Error error = ERROR_NONE;
+        const int r = container_is_running(container)
+                              ? runtime_command(container, argv, on_paused, NULL, &error)
+                              : error_set(&error, -ENOTCONN, "container %s is not running", container->id);
+
+        if (r < 0)
+                end_pause(container, r, &error);
+}
+
+static void on_launching_step(uv_timer_t *timer) {
+        Freezing *freezing = timer->data;
+        const bool stops = freezing->engine->stopping;
+
+        if (!stops && execs_are_launching(freezing->container) && clock_monotonic() < freezing->deadline)
+                return;
+        uv_close((uv_handle_t *)timer, on_freezing_closed);
+        if (stops)
+                return;
+        have_runtime_pause(freezing->container);
+        container_let_go(freezing->container);
+}
+
+/* The runtime refuses an exec in a frozen container. Later ones wait for a brief pause, and that waits for the earlier ones. */
+static void begin_pause(Container *container, bool is_brief) {
+        Freezing *freezing = is_brief && execs_are_launching(container) ? malloc(sizeof(*freezing)) : NULL;
+
+        container->pausing = true;
+        container->pauses++;
+        container->pause_is_brief = is_brief;
+        if (!freezing) {
+                have_runtime_pause(container);
+                return;
+        }
+        *freezing = (Freezing){.engine = container->engine,
+                               .container = container,
+                               .deadline = clock_monotonic() + LAUNCH_SECONDS * USEC_PER_SEC};
+        start_looking(freezing, on_launching_step);
 }
 
 static void on_resumed(Container *container, void *userdata, int r, const Error *error) {
@@ -132,7 +178,7 @@ static void on_resumed(Container *container, void *userdata, int r, const Error 
 }
 
 static void change_pause(Container *container, bool paused, bool is_brief, EngineCall *call) {
-        const char *const argv[] = {paused ? "pause" : "resume", NULL};
+        static const char *const argv[] = {"resume", NULL};
         Error error = ERROR_NONE;
         int r = 0;
 
@@ -148,15 +194,13 @@ static void change_pause(Container *container, bool paused, bool is_brief, Engin
                 call->done(call, r, &error);
                 return;
         }
-        r = runtime_command(container, argv, paused ? on_paused : on_resumed, NULL, &error);
-        if (r < 0) {
-                end(container, r, &error);
+        if (paused) {
+                begin_pause(container, is_brief);
                 return;
         }
-        container->pausing = paused;
-        container->pauses += paused;
-        if (paused)
-                container->pause_is_brief = is_brief;
+        r = runtime_command(container, argv, on_resumed, NULL, &error);
+        if (r < 0)
+                end(container, r, &error);
 }
 
 void engine_pause(Container *container, bool paused, EngineCall *call) {

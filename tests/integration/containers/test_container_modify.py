@@ -62,6 +62,24 @@ def test_an_exec_waits_for_the_end_of_the_pause_of_a_copy(engine: Engine, ending
     engine.request("DELETE", f"/containers/{id}?force=1")
 
 
+def test_the_pause_of_a_copy_lets_the_runtime_start_an_earlier_exec(tmp_path: Path):
+    runtime, go_on = tmp_path / "late-crun", tmp_path / "go-on"
+    runtime.write_text(f'#!/bin/sh\ncase " $* " in *" exec "*) mkfifo {go_on}; read line <{go_on} ;; esac\nexec crun "$@"\n')
+    runtime.chmod(0o755)
+    (tmp_path / "engine").mkdir()
+    with Engine(tmp_path / "engine", "--runtime", str(runtime)) as engine, ThreadPoolExecutor(2) as pool:
+        id = engine.start_container("sleep", "1000")
+        made = engine.json("POST", f"/containers/{id}/exec", {"Cmd": ["sh", "-c", "exit 7"]}, status=201)["Id"]
+        start = pool.submit(post, engine, f"/exec/{made}/start", {"Detach": True})
+        wait_until("the runtime has the exec", go_on.exists)
+        pause = pool.submit(post, engine, f"/containers/{id}/pause?brief=1")
+        wait_until("the pause has begun", lambda: pause.done() or "being paused" in post(engine, f"/containers/{id}/unpause")[1])
+        go_on.write_text("\n")
+        assert (start.result(), pause.result()) == ((200, ""), (204, ""))
+        assert post(engine, f"/containers/{id}/unpause") == (204, "")
+        wait_until("it has run", lambda: engine.json("GET", f"/exec/{made}/json")["ExitCode"] == 7)
+
+
 def start_starved(engine: Engine) -> str:
     """It uses up its time at the start of each second. A machine that is busy with other work looks the same to the freezer."""
     id = engine.start_container("sh", "-c", "while :; do :; done")
