@@ -74,8 +74,14 @@ bool mount_line_parse(Slice line, MountLine *ret) {
         if (!line.data || !slice_split(&line, ' ', &type) || !line.data || !slice_split(&line, ' ', &source) ||
             !line.data)
                 return false;
-        *ret = (MountLine){fields[3], fields[4], type, line};
+        *ret = (MountLine){fields[3], fields[4], type, line, fields[2]};
         return true;
+}
+
+char *mount_line_point(const MountLine *mount) {
+        _cleanup_buffer_ Buffer path = BUFFER_INIT;
+
+        return append_unescaped(&path, mount->point) < 0 ? NULL : buffer_steal_string(&path, NULL);
 }
 
 Slice cgroup_below_mount(Slice path, Slice root) {

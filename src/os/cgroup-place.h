@@ -34,10 +34,14 @@ void cgroup_places_deinit(CgroupPlaces *places);
 /* One line of /proc/self/mountinfo. */
 typedef struct MountLine {
         Slice root, point, type, options;
+        Slice device; /* as "98:0" */
 } MountLine;
 
 /* "36 35 98:0 /root /mount/point rw,noatime master:1 - cgroup cgroup rw,memory". Borrows `line`. */
 bool mount_line_parse(Slice line, MountLine *ret);
+
+/* The mount point as a path, on the heap. NULL without memory. */
+char *mount_line_point(const MountLine *mount);
 
 /* A group's path below a mount, which shows the hierarchy from `root` on. "" for the mount itself, also when the group lies outside of it:
  * then the path begins with "/..", or not with root. Borrows `path`. */
