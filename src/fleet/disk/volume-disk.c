@@ -377,14 +377,21 @@ static int local_mark(VolumeDisk *disk, const char *name, uint64_t generation, E
         return sync_upwards(files, error);
 }
 
+int local_volumes_make(const LocalVolumes *volumes, const char *name, Error *error) {
+        _cleanup_free_ char *files = local_volumes_files(volumes, name);
+
+        if (!files)
+                return out_of_memory(error);
+        if (access(files, F_OK) == 0)
+                return 0;
+        return volume_is_path(name) ? file_make_folder(files, 0755, error) : make_named(volumes, name, files, error);
+}
+
 int local_volumes_expect(const LocalVolumes *volumes, const char *name, uint64_t generation, bool whole, Error *error) {
         _cleanup_free_ char *files = local_volumes_files(volumes, name);
         char text[MARK_TEXT_MAX];
-        int r = files ? 0 : out_of_memory(error);
+        const int r = files ? local_volumes_make(volumes, name, error) : out_of_memory(error);
 
-        if (r >= 0 && access(files, F_OK) < 0)
-                r = volume_is_path(name) ? file_make_folder(files, 0755, error)
-                                         : make_named(volumes, name, files, error);
         if (r < 0)
                 return r;
         (void)snprintf(text, sizeof(text), "%" PRIu64 "%s", generation, whole ? INCOMING_WHOLE : "");

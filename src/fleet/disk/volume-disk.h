@@ -18,6 +18,9 @@ char *local_volumes_files(const LocalVolumes *volumes, const char *name);
 /* The container engine's directory of volumes, which need not exist. Borrowed. */
 const char *local_volumes_folder(const LocalVolumes *volumes);
 
+/* Makes the volume unless it exists. */
+int local_volumes_make(const LocalVolumes *volumes, const char *name, Error *error);
+
 /* Makes the volume unless it exists, and notes on it which transfer fills it: see VolumeFinding.incoming. */
 int local_volumes_expect(const LocalVolumes *volumes, const char *name, uint64_t generation, bool whole, Error *error);
 void local_volumes_expect_nothing(const char *files);
