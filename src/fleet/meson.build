@@ -1,5 +1,6 @@
 subdir('unit')
 subdir('volume')
+subdir('pair')
 subdir('illness')
 subdir('disk')
 subdir('copy')
