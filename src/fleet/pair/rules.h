@@ -1,0 +1,46 @@
+#pragma once
+/*
+ * What a machine does next for one pair, from the record, its own device and the other machine's report. Pure.
+ * docs/decisions/mirror.md says why no confirmed write is lost.
+ */
+#include "base/clock.h"
+#include "fleet/pair/jobs.h"
+#include "fleet/pair/record.h"
+
+/* A device that is frozen slows its whole machine, so the handler gives up after this time. The lease of its units has
+ * ended by then. fleet steps in a little later, in case the handler has died. */
+#define PAIR_FROZEN_MAX (20 * USEC_PER_SEC)
+#define PAIR_FROZEN_MAX_FOR_FLEET (PAIR_FROZEN_MAX + 10 * USEC_PER_SEC)
+
+/* All is borrowed. The device was looked at after the rest was read. */
+typedef struct PairCase {
+        const PairRecord *record;
+        const char *epoch; /* the store's */
+        const char *machine;
+        const PairReport *own_report, *peer_report; /* as the store has them; NULL: there is none */
+        PairDevice device;
+        Usec frozen_for;
+        bool home_is_lost;  /* it has had no registration for as long as RecoverAfter= allows */
+        bool is_leaving;    /* this machine's daemon ends for good */
+        bool is_in_use;     /* units here may still use one of the volumes */
+        bool is_undisputed; /* in this epoch all machines have answered, and no third one has files of the pair */
+        uint64_t wall_msec;
+} PairCase;
+
+typedef struct PairStep {
+        bool swaps;      /* the job begins only once the store has taken `next` in place of this very record */
+        PairRecord next; /* borrows from the case */
+        PairJob job;
+        const char *news; /* for the log; NULL: the step is not worth a line */
+} PairStep;
+
+PairStep pair_decide(const PairCase *pair);
+
+/* What this machine is to tell the other. */
+PairReport pair_describe(const PairCase *pair);
+
+/* Whether the device is the one that the record knows as that member, and so has all confirmed writes. */
+bool pair_member_is_intact(const PairMember *member, const PairDevice *device);
+
+/* The record with which its home goes on alone, with that device. Borrows from `record`. */
+PairRecord pair_record_alone(const PairRecord *record, const PairDevice *device);
