@@ -45,3 +45,8 @@ test('sim-illness', sim_fleet, args: ['--illness', '--seeds', '1-1'], suite: 'un
 test('sim-replicas', sim_fleet, args: ['--replicas', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 # This seed cuts the old home off in the middle of a move.
 test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)
+
+drbd_script = executable('drbd-script', 'drbd-script.c', 'drbd.c', include_directories: source_root, dependencies: [fleet_pair_dep], install: false)
+foreach name : ['blackout', 'disk-and-link', 'disk-and-link-by-default', 'disk-at-verdict', 'diskless-peer', 'hiccup', 'home-disk', 'partner-disk', 'partner-reboots', 'takeover']
+  test('drbd-' + name, drbd_script, args: files('../data/drbd' / name + '.txt'), suite: 'unit')
+endforeach
