@@ -139,9 +139,9 @@ def stock_lab(folder: Path, seconds: float = STEP_SECONDS) -> Iterator[Lab]:
         shutil.rmtree(folder)
 
 
-def stock_root(packages: Path, release: str) -> Root:
-    """It has all that the packages need, and keepalived for the entrance's address."""
-    return root_for([packages], [*PACKAGES, "keepalived"], SMALL_INITRAMFS, release)
+def stock_root(packages: Path, release: str, more: tuple[str, ...] = ()) -> Root:
+    """It has all that the packages need, keepalived for the entrance's address, and `more`."""
+    return root_for([packages], [*PACKAGES, "keepalived", *more], SMALL_INITRAMFS, release)
 
 
 def stock_guest(folder: Path, packages: Path, release: str) -> contextlib.AbstractContextManager[StockGuest]:

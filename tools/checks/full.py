@@ -25,6 +25,7 @@ CANDIDATES = {
     "full-debian13": "src/net",
     "full-debian13-endings": "src/units/supervisor/systemd src/fleet/agent",
     "full-deploy-key-packages": f"{PACKAGING} src/cli/gate src/app/deploy-key",
+    "full-drbd-model": "tests/sim-fleet/drbd.c tests/sim-fleet/drbd-script.c tests/data/drbd",
     "full-fallback-application": f"{PACKAGING} docs/formats src/app/model",
     "full-network": "src/host/boot tests/data/network",
     "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
