@@ -33,6 +33,7 @@ struct Registry {
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
         Map volumes;  /* name → RegistryVolume */
+        Map pairs;    /* name → RegistryPair */
         Map transfers, copies, jobs; /* see copies.h */
         RegistryNetwork network;
         RegistryRoles roles;
@@ -101,6 +102,11 @@ void mirror_clear_volumes(Registry *registry);
 /* mirror-copies.c: the same for the keys of copies.h. */
 int mirror_copy_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t created, uint64_t index, bool quiet);
 void mirror_clear_copies(Registry *registry);
+
+/* pairs.c: the same for the keys of pairs.h. */
+int mirror_pair_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index, bool quiet);
+void mirror_clear_pair_reports(RegistryMachine *machine);
+void mirror_clear_pairs(Registry *registry);
 
 /* network.c: the same for the keys of network.h. */
 int mirror_network_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index, bool quiet);

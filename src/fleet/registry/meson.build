@@ -16,6 +16,7 @@ fleet_registry_sources = files(
   'mirror.c',
   'names.c',
   'network.c',
+  'pairs.c',
   'paths.c',
   'recorder-tidy.c',
   'recorder.c',
@@ -33,8 +34,8 @@ fleet_registry_sources = files(
   'volumes.c',
 )
 libfleet_registry = static_library('fleet-registry', fleet_registry_sources, include_directories: source_root,
-                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep])
-fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep])
+                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep, fleet_pair_dep])
+fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep, fleet_event_dep, fleet_illness_dep, fleet_pair_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]
 fuzzers += [{'name': 'volume-records', 'dependencies': [fleet_registry_dep]}]
 unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['runs']}]

@@ -53,6 +53,7 @@ static void machine_clear_states(RegistryMachine *machine) {
 static void machine_free(RegistryMachine *machine) {
         machine_clear_states(machine);
         mirror_clear_reports(machine);
+        mirror_clear_pair_reports(machine);
         machine_record_deinit(&machine->record);
         path_findings_deinit(&machine->paths);
         metadata_pairs_free(machine->changed, machine->n_changed);
@@ -361,6 +362,7 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return -ENOMEM;
         r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet)
                         ?: mirror_copy_key(registry, part, key.length, value, created, modified, quiet)
+                        ?: mirror_pair_key(registry, part, key.length, value, modified, quiet)
                         ?: mirror_network_key(registry, part, key.length, value, modified, quiet) : 0;
         if (r < 0 || key.length < 2 || !value)
                 return r;
@@ -483,6 +485,7 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
                 return 0;
         if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0 ||
             mirror_copy_key(registry, part, key.length, NULL, 0, 0, quiet) < 0 ||
+            mirror_pair_key(registry, part, key.length, NULL, 0, quiet) < 0 ||
             mirror_network_key(registry, part, key.length, NULL, 0, quiet) < 0)
                 return -ENOMEM;
         if (key.length < 2)
@@ -524,6 +527,7 @@ void mirror_clear(Registry *registry) {
         mirror_clear_reliefs(registry);
         mirror_clear_volumes(registry);
         mirror_clear_copies(registry);
+        mirror_clear_pairs(registry);
         mirror_clear_network(registry);
         map_foreach(&registry->machines, entry)
                 machine_free(entry->value);

@@ -20,7 +20,7 @@
  *     lease/engine-leader          whose engine decides, with a TTL                by the engine
  *
  * volumes.h has the keys of volumes, copies.h those of their copies, runs.h those of Once= and of trials, and network.h those
- * of the cluster network. illness.h has those of ill machines.
+ * of the cluster network. illness.h has those of ill machines, and pairs.h those of mirrored volumes.
  *
  * Pure but for the StoreClient and the clock it is given; all callbacks come from the loop.
  */
@@ -49,6 +49,7 @@ typedef struct RegistryMachine {
         bool secrets_allowed;    /* the key secrets/ID exists: units with Files= may run there */
         Map states;              /* unit name → RegistryState */
         Map reports;             /* volume name → RegistryReport */
+        Map pair_reports;        /* see pairs.h */
         PathFindings paths;      /* see paths.h */
         Illness illness;         /* as its key has it; registry_illness() says whether that counts */
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */
@@ -116,8 +117,8 @@ typedef enum RegistryChange {
         REGISTRY_PLACEMENT,
         REGISTRY_STATE,
         REGISTRY_LEASE,
-        REGISTRY_VOLUME,   /* a volume's record; without a subject, any of them or the epoch */
-        REGISTRY_REPORT,   /* a machine's reports on volumes; without a subject, the census */
+        REGISTRY_VOLUME,   /* a volume's record; without a subject, any of them, a pair's or the epoch */
+        REGISTRY_REPORT,   /* a machine's reports on volumes or pairs; without a subject, the census */
         REGISTRY_NETWORK,  /* a key of network.h; it has no subject */
         REGISTRY_COPY,     /* a transfer, a copy or a job, by its name; without a subject, any of them */
 } RegistryChange;
