@@ -8,6 +8,7 @@
 #include "fleet/engine-internal.h"
 #include "fleet/recovery/choice.h"
 #include "fleet/recovery/story.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/recorder.h"
 
 #define RETRY (60 * USEC_PER_SEC)
@@ -203,6 +204,8 @@ static int tend_volume(Engine *engine, const Picture *picture, const char *name)
         int r;
 
         if (!may_be_absent(engine, name) || is_being_recovered(engine->registry, name))
+                return 0;
+        if (registry_pair_of(engine->registry, name)) /* its partner takes over, or else a person decides */
                 return 0;
         if (copy_group_of(picture, name, &group) < 0)
                 return -ENOMEM;

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "fleet/engine-internal.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/volume/describe.h"
@@ -74,7 +75,7 @@ static int find_newcomers(const Engine *engine, const Picture *picture, const Vo
                 *ret_home = *ret_home ?: home;
                 if (home)
                         continue;
-                if (!volume)
+                if (!volume || registry_pair_of(engine->registry, volume->name))
                         return 1;
                 if (registry_volume_case(engine->registry, volume, &newcomers->cases[newcomers->length]) < 0)
                         return -ENOMEM;
@@ -120,14 +121,28 @@ static int give_home(Engine *engine, const Picture *picture, const char *name, M
 
 /* ---- a pass ---- */
 
+/* The record of a pair decides where its volumes are. They still settle only when the former home has fallen silent. */
+static VolumeVerdict judge_mirrored(const VolumeCase *volume, const PairRecord *pair) {
+        const bool has_home = pair->state == PAIR_ALONE || pair->state == PAIR_PAIRED;
+
+        if (!has_home || !str_equals(pair->epoch, volume->epoch))
+                return (VolumeVerdict){.kind = VERDICT_ASKING};
+        if (volume->record->state != VOLUME_NEWER && volume->record->generation < pair->generation)
+                return (VolumeVerdict){VERDICT_WRITE,
+                                       {VOLUME_ADOPTING, pair->home.machine, pair->generation, volume->epoch}};
+        return volume_home(volume->record, volume->epoch) ? volume_judge(volume)
+                                                          : (VolumeVerdict){.kind = VERDICT_ASKING};
+}
+
 static int tend_volume(Engine *engine, const Picture *picture, const RegistryVolume *known, bool may_choose,
                        Map *tried) {
+        const RegistryPair *pair = registry_pair_of(engine->registry, known->name);
         _cleanup_volume_case_ VolumeCase volume = {0};
         VolumeVerdict verdict;
 
         if (registry_volume_case(engine->registry, known, &volume) < 0)
                 return -ENOMEM;
-        verdict = volume_judge(&volume);
+        verdict = pair ? judge_mirrored(&volume, &pair->record) : volume_judge(&volume);
         if (verdict.kind == VERDICT_WRITE)
                 return write_record(engine, &volume, &verdict.next);
         if (verdict.kind != VERDICT_CREATE || !may_choose || map_get(tried, slice_from(known->name)))

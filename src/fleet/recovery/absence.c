@@ -146,7 +146,8 @@ RecoveryDue absence_due(const Absence *absence, const RecoveryTerms *terms) {
         const bool is_clean = terms->is_clean || absence->signed_off; /* the registration has ended before its time */
         const Usec rest = max_of(terms->after, terms->ttl + AFTER_LEASE) - (is_clean ? 0 : terms->ttl);
         const RecoveryDue usual = {absence->since + stretch(rest, terms->drift), PATIENCE_NONE};
-        const Usec patient = max_of(absence->since, terms->regained) + stretch(RECOVERY_PATIENCE, terms->drift);
+        const Usec patience = terms->is_lossless ? terms->after : RECOVERY_PATIENCE;
+        const Usec patient = max_of(absence->since, terms->regained) + stretch(patience, terms->drift);
 
         if (terms->unreadable_since > 0)
                 return (RecoveryDue){due_when_unreadable(absence, terms, is_clean), PATIENCE_NONE};

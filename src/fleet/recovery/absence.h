@@ -43,6 +43,7 @@ typedef struct RecoveryTerms {
         bool is_clean;         /* the home has announced its shutdown */
         Usec regained;         /* when this daemon started, or last got the store back after an outage */
         Usec unreadable_since; /* 0: the home could read the data for as long as it was there */
+        bool is_lossless;      /* a partner takes over with all writes, so the home gets no 15 minutes */
         unsigned drift;
 } RecoveryTerms;
 

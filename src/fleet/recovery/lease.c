@@ -9,6 +9,7 @@
 
 #include "fleet/copy/keep.h"
 #include "fleet/recovery/choice.h"
+#include "fleet/registry/pairs.h"
 
 bool lease_is_being_recovered(const Registry *registry, const RegistryVolume *volume) {
         if (volume->record.state != VOLUME_HELD)
@@ -23,11 +24,21 @@ bool lease_is_being_recovered(const Registry *registry, const RegistryVolume *vo
         return false;
 }
 
+/* After a takeover the volumes' records follow one by one, and each settles when the former home has fallen silent. */
+static bool has_settled_with(const PairRecord *pair, const RegistryMachine *self, const RegistryVolume *volume) {
+        return str_equals(pair->home.machine, self->id) && volume->record.generation == pair->generation &&
+               volume->record.state != VOLUME_ADOPTING;
+}
+
 /*
  * Units may finish their work under a hold that is younger than the registration, as in a move. The leader has seen
  * that registration, and waits for this machine's answer.
  */
 static bool is_taken_from(const Registry *registry, const RegistryMachine *self, const RegistryVolume *volume) {
+        const RegistryPair *pair = registry_pair_of(registry, volume->name);
+
+        if (pair && !has_settled_with(&pair->record, self, volume))
+                return true;
         return !str_equals(volume->record.machine, self->id) || lease_is_being_recovered(registry, volume) ||
                (volume->record.state == VOLUME_HELD && volume->index < self->registered);
 }

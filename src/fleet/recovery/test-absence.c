@@ -29,6 +29,17 @@ static void test_time_never_ends_before_the_lease(_unused_ void **state) {
         expect(&lost, (RecoveryTerms){.after = 20 * SEC, .ttl = 30 * SEC}, SEC, PATIENCE_NONE);
 }
 
+static void test_partner_waits_no_fifteen_minutes(_unused_ void **state) {
+        const RecoveryTerms usual = {.after = 20 * SEC, .ttl = 18 * SEC, .is_lossless = true};
+        const Absence signed_off = {.first_seen = ENDED, .since = ENDED, .signed_off = true};
+        RecoveryTerms outage = usual;
+
+        expect(&lost, usual, 2 * SEC, PATIENCE_NONE);
+        expect(&signed_off, usual, 20 * SEC, PATIENCE_NONE);
+        outage.regained = ENDED + SEC;
+        expect(&lost, outage, 21 * SEC, PATIENCE_OUTAGE);
+}
+
 static void test_shutdown_gives_at_least_fifteen_minutes(_unused_ void **state) {
         const Absence signed_off = {.first_seen = ENDED, .since = ENDED, .signed_off = true};
 
@@ -69,6 +80,7 @@ int main(void) {
                 cmocka_unit_test(test_switching_a_machine_with_a_failed_disk_off_delays_nothing),
                 cmocka_unit_test(test_time_counts_from_the_last_renewal),
                 cmocka_unit_test(test_time_never_ends_before_the_lease),
+                cmocka_unit_test(test_partner_waits_no_fifteen_minutes),
                 cmocka_unit_test(test_shutdown_gives_at_least_fifteen_minutes),
                 cmocka_unit_test(test_outage_counts_unless_the_home_was_heard_after_it),
                 cmocka_unit_test(test_reading_the_mirror_anew_does_not_end_the_patience),

@@ -4,6 +4,7 @@
 #include "base/shell-word.h"
 #include "fleet/registry/copies.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/same-data.h"
 
 static const char *home_of(const Registry *registry, const char *name) {
@@ -232,6 +233,9 @@ static int plan(const Registry *registry, const Picture *picture, const Transfer
                 Error *error) {
         const bool goes_back = order->kind == TRANSFER_REWIND || order->kind == TRANSFER_RECOVER;
 
+        if (order->kind != TRANSFER_COPY && registry_pair_of(registry, order->name))
+                return error_set(error, -EINVAL, "volume %s is mirrored, so its mirror decides where its data is",
+                                 order->name);
         if (goes_back && picture_same_data(picture, order->name))
                 return registry_plan_parts(registry, picture, order, transfer, error);
         transfer->sources = transfer->parts = NULL;

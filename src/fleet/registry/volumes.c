@@ -13,6 +13,7 @@
 #include "base/fleet-keys.h"
 #include "fleet/registry/copies.h"
 #include "fleet/registry/internal.h"
+#include "fleet/registry/pairs.h"
 
 const Map *registry_volumes(const Registry *registry) {
         return &registry->volumes;
@@ -122,8 +123,13 @@ const VolumeFence *registry_fence(const Registry *registry, const RegistryVolume
         return &told->report.fence;
 }
 
-/* A home loses its pulse before its leases end. A transfer waits for that, also one that a person has ordered. */
+/* A home loses its pulse before its leases end. A transfer waits for that, also one that a person has ordered. So does a
+ * takeover, after which the former home is the partner. */
 static bool may_still_answer(const Registry *registry, const RegistryMachine *machine, const RegistryVolume *volume) {
+        const RegistryPair *pair = machine->has_key ? registry_pair_of(registry, volume->name) : NULL;
+
+        if (pair && str_equals(pair->record.partner.machine, machine->id))
+                return true;
         return machine->has_key && volume->record.state == VOLUME_HELD &&
                str_equals(volume->record.machine, machine->id) && registry_fence(registry, volume);
 }
