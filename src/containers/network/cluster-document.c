@@ -8,6 +8,7 @@
 #include "base/encode.h"
 #include "base/guarded.h"
 #include "base/json.h"
+#include "base/pair-ports.h"
 
 enum { FORMAT = 1, PREFIX_MIN = 8, PREFIX_MAX = 23, BLOCK_PREFIX = 24, MTU_MIN = 576, KEY_BYTES = 32, TEXT_MAX = 255 };
 
@@ -97,6 +98,16 @@ static int read_blocks(Reader *reader, const json_t *blocks, BlockOwner owner, u
         return 0;
 }
 
+static bool are_mirror_ports(const json_t *ports) {
+        for (size_t i = 0; i < json_array_size(ports); i++) {
+                const json_int_t port = json_integer_value(json_array_get(ports, i));
+
+                if (port < PAIR_PORT_FIRST || port >= PAIR_PORT_FIRST + PAIR_PORTS)
+                        return false;
+        }
+        return json_is_array(ports);
+}
+
 static int read_peer(Reader *reader, const json_t *json, size_t at) {
         ClusterPeer *peer = &reader->document->peers[at];
         struct in6_addr address6;
@@ -105,9 +116,13 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
         *peer = (ClusterPeer){.name = json_text(json, "name"),
                               .key = json_text(json, "key"),
                               .address = json_text(json, "address"),
-                              .blocks = json_object_get(json, "blocks")};
+                              .blocks = json_object_get(json, "blocks"),
+                              .mirror_ports = json_object_get(json, "mirrorPorts")};
         if (!is_name(peer->name))
                 return error_set(reader->error, -EINVAL, "\"name\" must have 1 to %d characters", TEXT_MAX);
+        if (peer->mirror_ports && !are_mirror_ports(peer->mirror_ports))
+                return error_set(reader->error, -EINVAL, "\"mirrorPorts\" of %s must list numbers from %d to %d",
+                                 peer->name, PAIR_PORT_FIRST, PAIR_PORT_FIRST + PAIR_PORTS - 1);
         if (!is_key(peer->key))
                 return error_set(reader->error, -EINVAL, "the key of %s is not a public key of WireGuard", peer->name);
         if (!address_parse_ipv4(peer->address, &address)) {
@@ -366,6 +381,13 @@ ClusterDocument *cluster_document_free(ClusterDocument *document) {
 }
 
 /* ---- questions ---- */
+
+bool cluster_document_has_mirrors(const ClusterDocument *document) {
+        for (size_t i = 0; document && i < document->n_peers; i++)
+                if (json_array_size(document->peers[i].mirror_ports) > 0)
+                        return true;
+        return false;
+}
 
 const ClusterMember *cluster_document_member(const ClusterDocument *document, uint32_t address) {
         return map_get(&document->by_address, address_key(&address));

@@ -13,8 +13,9 @@ enum { CLUSTER_DOCUMENT_MAX = 8 * 1024 * 1024, CLUSTER_VALUES_MAX = 250000, CLUS
 
 typedef struct ClusterPeer {
         const char *name, *key, *address;
-        const json_t *blocks; /* at least one, each as "10.210.2.0/24" */
-        uint32_t own;         /* the machine's address in the range */
+        const json_t *blocks;       /* at least one, each as "10.210.2.0/24" */
+        uint32_t own;               /* the machine's address in the range */
+        const json_t *mirror_ports; /* of this machine, which it may reach through the tunnel; numbers, or NULL */
 } ClusterPeer;
 
 typedef struct ClusterMember {
@@ -71,6 +72,9 @@ int cluster_document_parse(Slice text, ClusterDocument **ret, Error *error);
 ClusterDocument *cluster_document_free(ClusterDocument *document);
 
 CLEANUP_DEFINE(ClusterDocument, cluster_document_free)
+
+/* Takes NULL. */
+bool cluster_document_has_mirrors(const ClusterDocument *document);
 
 /* These three return NULL if there is none. */
 const ClusterMember *cluster_document_member(const ClusterDocument *document, uint32_t address);

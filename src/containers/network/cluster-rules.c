@@ -145,12 +145,29 @@ static void format_borders(const char *range, Buffer *to) {
                             range, range, range);
 }
 
-/* The tunnel brings this machine only answers and the other machines' echo requests, so it opens no port that a firewall has
- * closed. An address of our blocks is routed to the tunnel if no container has it. */
-static void format_machine(const char *services, Buffer *to) {
+/* A mirror's port is open to the other machine of its pair, and to no container. */
+static void format_mirrors(const ClusterDocument *document, Buffer *to) {
+        char own[ADDRESS_TEXT], other[ADDRESS_TEXT];
+
+        (void)cluster_address_format(document->own, own);
+        for (const ClusterPeer *peer = document->peers; peer < document->peers + document->n_peers; peer++)
+                for (size_t i = 0; i < json_array_size(peer->mirror_ports); i++) {
+                        const json_int_t port = json_integer_value(json_array_get(peer->mirror_ports, i));
+
+                        (void)buffer_printf(to,
+                                            "    iifname " TUNNEL " ip saddr %s ip daddr %s tcp dport %lld accept\n"
+                                            "    iifname " VETHS " ip daddr %s tcp dport %lld goto refuse\n",
+                                            cluster_address_format(peer->own, other), own, port, own, port);
+                }
+}
+
+/* Beside that, the tunnel brings this machine only answers and the other machines' echo requests, so it opens no port that a
+ * firewall has closed. An address of our blocks is routed to the tunnel if no container has it. */
+static void format_machine(const ClusterDocument *document, const char *services, Buffer *to) {
+        (void)buffer_append_string(to, "  chain input {\n    type filter hook input priority filter; policy accept;\n"
+                                       "    iifname != " LINKS " accept\n    ct state established,related accept\n");
+        format_mirrors(document, to);
         (void)buffer_printf(to,
-                            "  chain input {\n    type filter hook input priority filter; policy accept;\n"
-                            "    iifname != " LINKS " accept\n    ct state established,related accept\n"
                             "    iifname " TUNNEL " ip saddr @machines ip protocol icmp accept\n"
                             "    iifname " TUNNEL " drop\n"
                             "    ip saddr != @outward goto refuse\n  }\n"
@@ -208,7 +225,7 @@ static char *format_chains(const ClusterDocument *document) {
         format_services(&text);
         format_masquerading(document->range, services, n_networks, &text);
         format_borders(document->range, &text);
-        format_machine(services, &text);
+        format_machine(document, services, &text);
         format_forward(document, services, n_networks, &text);
         (void)buffer_append_string(&text, "}\n");
         return buffer_steal_string(&text, NULL);

@@ -225,6 +225,7 @@ static void adopt(ClusterNetwork *cluster, ClusterDocument *document, ContainerN
                 cluster->routed = routed;
         }
         container_network_set_gateway(cluster->routed, cluster_address_format(document->own, room));
+        container_network_set_mirrors(cluster->routed, cluster_document_has_mirrors(document));
         route_sizes_set_tunnel(cluster->routed, document->mtu);
         if (cluster->document) {
                 forget_withdrawn(cluster, document); /* first, since it finds the connections by their flows */
@@ -259,6 +260,7 @@ static void undo(ClusterNetwork *cluster) {
 
 int cluster_network_put(ClusterNetwork *cluster, Slice text, Error *error) {
         _cleanup_(cluster_document_freep) ClusterDocument *document = NULL;
+        const bool had_mirrors = cluster_document_has_mirrors(cluster->document);
         ContainerNetwork *routed = NULL;
         int r = cluster_document_parse(text, &document, error);
 
@@ -278,7 +280,7 @@ int cluster_network_put(ClusterNetwork *cluster, Slice text, Error *error) {
                 return r;
         }
         adopt(cluster, take_ptr(document), routed);
-        if (routed)
+        if (routed || had_mirrors != cluster_document_has_mirrors(cluster->document))
                 container_network_update_firewall(cluster->settings.first);
         r = file_replace(cluster->path, 0600, text, true, error);
         cluster->is_saved = r >= 0;

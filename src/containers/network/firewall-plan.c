@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/pair-ports.h"
 #include "containers/network/network.h"
 #include "containers/network/rules.h"
 
@@ -140,7 +141,8 @@ static bool is_wanted(const json_t *base, const FirewallOpening *opening) {
 }
 
 static size_t count_rules(const json_t *base, const FirewallOpening *opening) {
-        return opening->tunnel && str_equals(json_text(base, "hook"), "input") ? 1 : RULES_PER_BRIDGE;
+        return opening->tunnel && str_equals(json_text(base, "hook"), "input") ? 1 + opening->mirrors
+                                                                               : RULES_PER_BRIDGE;
 }
 
 static const char *mark_of(const char *bridge, char room[static MARK_TEXT]) {
@@ -203,7 +205,10 @@ static void add_rules(const Plan *plan, const json_t *base, const Way *way, cons
 
         for (size_t i = 0; i < count_rules(base, opening); i++) {
                 begin_rule(plan, base, way);
-                if (is_input && opening->tunnel)
+                if (is_input && opening->tunnel && i > 0)
+                        (void)buffer_printf(plan->commands, "iifname \"" RULES_CLUSTER_TUNNEL "*\" tcp dport %d-%d",
+                                            PAIR_PORT_FIRST, PAIR_PORT_FIRST + PAIR_PORTS - 1);
+                else if (is_input && opening->tunnel)
                         (void)buffer_append_string(plan->commands,
                                                    "iifname \"" RULES_CLUSTER_TUNNEL "*\" meta l4proto icmp");
                 else if (is_input)

@@ -16,6 +16,7 @@ typedef struct FirewallOpening {
         bool ipv6;          /* its containers have such addresses */
         bool store;         /* they reach the machine's store */
         bool tunnel;        /* it is the cluster network, whose machines send each other echo requests */
+        bool mirrors;       /* they also mirror volumes through the tunnel */
 } FirewallOpening;
 
 enum { FIREWALL_PLAN_BLOCKED = 1 };

@@ -53,6 +53,7 @@ struct ContainerNetwork {
         StringList earlier_tables; /* of the first: what the kernel had at our start; empty after the sweep */
         bool routed;               /* `bridge` is then a pattern for the names of its links */
         unsigned tunnel_mtu;       /* of the routed one */
+        bool has_mirrors;          /* likewise */
         unsigned way_out_mtu;      /* of the first; 0: it is not known */
         bool has_new_sizes;        /* likewise: the routes of running containers do not have them yet */
         void (*rules_lost)(void *userdata);

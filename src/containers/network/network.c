@@ -150,7 +150,8 @@ static FirewallOpening opening_of(const ContainerNetwork *network) {
                                  .table = guarding_table(network),
                                  .ipv6 = network->ipv6.gateway[0] != '\0',
                                  .store = has_store(network),
-                                 .tunnel = network->routed};
+                                 .tunnel = network->routed,
+                                 .mirrors = network->has_mirrors};
 }
 
 /* In one transaction, as libnftables takes longer for each with every table that there is. If that fails, each network gets a
@@ -405,6 +406,10 @@ int container_network_new_routed(ContainerNetwork *first, const char *address, v
 
 void container_network_set_gateway(ContainerNetwork *network, const char *address) {
         (void)snprintf(network->gateway, sizeof(network->gateway), "%s", address);
+}
+
+void container_network_set_mirrors(ContainerNetwork *network, bool has_mirrors) {
+        network->has_mirrors = has_mirrors;
 }
 
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove) {

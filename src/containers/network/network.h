@@ -72,6 +72,9 @@ int container_network_new_routed(ContainerNetwork *first, const char *address, v
 /* For containers that join a routed network from now on. */
 void container_network_set_gateway(ContainerNetwork *network, const char *address);
 
+/* Whether the next update of the firewall lets the mirrors of volumes through a routed network's tunnel. */
+void container_network_set_mirrors(ContainerNetwork *network, bool has_mirrors);
+
 /* With `remove` the bridge and the rules go; else they stay for what runs. */
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove);
 

@@ -1,5 +1,7 @@
 #include "containers/network/cluster-rules.h"
 
+#include <errno.h>
+
 #include "containers/network/test-cluster.h"
 
 #define TABLE " element ip faering-cluster-networks "
@@ -22,6 +24,20 @@ static void test_nothing_is_written_for_what_the_rules_do_not_show(void **state)
 
         (void)state;
         assert_string_equal(text, "");
+}
+
+static void test_a_mirrors_port_is_open_only_to_its_peer(void **state) {
+#define PEER(ports)                                                                                                    \
+        "{'peers':[{'name':'m2','key':'" KEY_A "','address':'192.0.2.2','blocks':['10.210.2.0/24']" ports "}]}"
+        _cleanup_free_ char *text = change_to(PEER(",'mirrorPorts':[2407]")), *without = change_to(PEER(""));
+        ClusterDocument *document;
+
+        (void)state;
+        assert_non_null(strstr(text, "ip saddr 10.210.2.1 ip daddr 10.210.1.1 tcp dport 2407 accept\n"));
+        assert_non_null(strstr(text, "ip daddr 10.210.1.1 tcp dport 2407 goto refuse\n"));
+        assert_null(strstr(without, "dport"));
+        assert_int_equal(test_parse(PEER(",'mirrorPorts':[22]"), &document, NULL), -EINVAL);
+        assert_int_equal(test_parse(PEER(",'mirrorPorts':2407"), &document, NULL), -EINVAL);
 }
 
 static void test_an_instance_moves(void **state) {
@@ -94,6 +110,7 @@ static void test_new_chains_are_written_in_place(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_nothing_is_written_for_what_the_rules_do_not_show),
+                cmocka_unit_test(test_a_mirrors_port_is_open_only_to_its_peer),
                 cmocka_unit_test(test_an_instance_moves),
                 cmocka_unit_test(test_networks_keep_their_numbers),
                 cmocka_unit_test(test_names_with_one_checksum_get_different_numbers),

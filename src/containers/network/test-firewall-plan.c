@@ -1,5 +1,6 @@
 /* Tables as nft lists them. The JSON is written with ' for ". */
 #include "containers/network/firewall-plan.h"
+#include "containers/network/rules.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -132,6 +133,17 @@ static void test_input_is_opened_only_for_the_store(void **state) {
                    ACCEPTS("add rule ip6 t forward"));
 }
 
+static void test_tunnel_is_opened_for_mirrors_only_while_there_are_any(void **state) {
+#define FROM_TUNNEL(what)                                                                                              \
+        "add rule ip t input iifname \"" RULES_CLUSTER_TUNNEL "*\" " what                                              \
+        " counter accept comment \"faering containers br\"\n"
+        (void)state;
+        expect_for(&(FirewallOpening){.bridge = "br", .tunnel = true}, BASE("input", "drop"), 0,
+                   FROM_TUNNEL("meta l4proto icmp"));
+        expect_for(&(FirewallOpening){.bridge = "br", .tunnel = true, .mirrors = true}, BASE("input", "drop"), 0,
+                   FROM_TUNNEL("meta l4proto icmp") FROM_TUNNEL("tcp dport 2400-2655"));
+}
+
 static void test_only_rules_of_others_name_a_bridge(void **state) {
         json_auto_t *ours = parse(OURS("forward", 1, " x")), *theirs = parse(RULE("forward", 1, IF ACCEPT));
 
@@ -151,6 +163,7 @@ int main(void) {
                 cmocka_unit_test(test_a_drop_behind_a_conditional_return_is_no_default),
                 cmocka_unit_test(test_a_shared_chain_is_not_written_to),
                 cmocka_unit_test(test_input_is_opened_only_for_the_store),
+                cmocka_unit_test(test_tunnel_is_opened_for_mirrors_only_while_there_are_any),
                 cmocka_unit_test(test_only_rules_of_others_name_a_bridge),
         };
 
