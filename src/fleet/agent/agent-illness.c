@@ -8,6 +8,7 @@
 #include "fleet/illness/judge.h"
 #include "fleet/network/document.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/recorder.h"
 
 /* An instance that is told to rest should give its lock back by itself, which is quicker than letting it expire. */
@@ -53,26 +54,21 @@ static void list_work(Agent *agent, const Picture *picture) {
 
                 if (is_container(agent, unit))
                         state->engine_use = ENGINE_USED;
-                (void)string_list_add_all(&state->volumes.all, &asks->volumes);
-                if (asks->copying.recover_after > 0 || asks->networking.n_roles > 0)
-                        (void)string_list_add_all(&state->volumes.vital, &asks->volumes);
+                for (size_t k = 0; k < asks->volumes.length; k++) {
+                        const char *name = asks->volumes.items[k];
+
+                        if (registry_pair_of(agent->registry, name)) /* a frozen mirror is not a disk that hangs */
+                                continue;
+                        (void)string_list_add(&state->volumes.all, name);
+                        if (asks->copying.recover_after > 0 || asks->networking.n_roles > 0)
+                                (void)string_list_add(&state->volumes.vital, name);
+                }
         }
         string_list_sort(&state->volumes.all);
         for (size_t i = 0; self && !self->only_votes && state->engine_use == ENGINE_UNUSED && i < picture->units.length;
              i++)
                 if (is_container(agent, picture->units.items[i]))
                         state->engine_use = ENGINE_IN_RESERVE;
-}
-
-/* 0: the machine has no part in the tunnel now. */
-static uint32_t find_tunnel_address(const Registry *registry, const char *id) {
-        const RegistryTunnel *tunnel = map_get(&registry_network(registry)->tunnels, slice_from(id));
-        _cleanup_free_ uint32_t *blocks = NULL;
-        size_t count = 0;
-
-        if (!tunnel || !*json_text(tunnel->json, "key") || document_list_blocks(registry, id, &blocks, &count) < 0)
-                return 0;
-        return count > 0 ? blocks[0] + 1 : 0;
 }
 
 /* The machines that follow this one by their IDs, so that each gets the requests of as many others. */
@@ -83,7 +79,7 @@ static void choose_peers(Agent *agent) {
 
         *peers = (EchoPeers){0};
         if (!agent->networking || networking_directory(agent->networking)->units.length == 0 ||
-            !find_tunnel_address(agent->registry, agent->machine))
+            !document_tunnel_address(agent->registry, agent->machine))
                 return;
         map_foreach (&registry_network(agent->registry)->tunnels, entry) {
                 const RegistryTunnel *tunnel = entry->value;
@@ -97,7 +93,7 @@ static void choose_peers(Agent *agent) {
         while (first < ids.length && strcmp(ids.items[first], agent->machine) < 0)
                 first++;
         for (size_t i = 0; i < ids.length && peers->length < PROBE_PEERS_MAX; i++) {
-                const uint32_t address = find_tunnel_address(agent->registry, ids.items[(first + i) % ids.length]);
+                const uint32_t address = document_tunnel_address(agent->registry, ids.items[(first + i) % ids.length]);
 
                 if (address)
                         peers->addresses[peers->length++] = address;
@@ -212,7 +208,8 @@ void agent_illness_note_files(Agent *agent, const RegistryVolume *volume, bool a
 
         if (!agent->illness.probes)
                 return;
-        if (are_there || !is_home || !registry_fence(agent->registry, volume))
+        if (are_there || !is_home || !registry_fence(agent->registry, volume) ||
+            registry_pair_of(agent->registry, volume->name))
                 forget(vanished, volume->name);
         else if (volume->record.state == VOLUME_SETTLED && agent_runs_on_volume(agent, volume->name) &&
                  !string_list_contains(vanished, volume->name))

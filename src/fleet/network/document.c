@@ -12,8 +12,10 @@
 #include "base/guarded.h"
 #include "base/json-write.h"
 #include "base/json.h"
+#include "base/pair-ports.h"
 #include "fleet/network/tunnel-mtu.h"
 #include "fleet/registry/host-names.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/unit/app-names.h"
 
@@ -96,6 +98,16 @@ int document_list_blocks(const Registry *registry, const char *machine, uint32_t
         return 0;
 }
 
+uint32_t document_tunnel_address(const Registry *registry, const char *machine) {
+        const RegistryTunnel *tunnel = map_get(&registry_network(registry)->tunnels, slice_from(machine));
+        _cleanup_free_ uint32_t *blocks = NULL;
+        size_t count = 0;
+
+        if (!tunnel || !*json_text(tunnel->json, "key") || document_list_blocks(registry, machine, &blocks, &count) < 0)
+                return 0;
+        return count > 0 ? blocks[0] + 1 : 0;
+}
+
 static void write_blocks(JsonWriter *json, const uint32_t *blocks, size_t count) {
         json_field_array(json, "blocks");
         for (size_t i = 0; i < count; i++)
@@ -129,6 +141,26 @@ static bool is_peer(const Draft *draft, const RegistryTunnel *tunnel) {
         return true;
 }
 
+/* The ports of the pairs that this machine has with the other, in their order. */
+static void write_mirror_ports(Draft *draft, const char *machine) {
+        bool is_shared[PAIR_PORTS] = {false}, has_any = false;
+
+        map_foreach (registry_pairs(draft->registry), entry) {
+                const PairRecord *record = &((const RegistryPair *)entry->value)->record;
+                const PairMember *peer = pair_record_peer(record, draft->machine);
+
+                if (peer && str_equals(peer->machine, machine))
+                        is_shared[record->minor] = has_any = true;
+        }
+        if (!has_any)
+                return;
+        json_field_array(&draft->json, "mirrorPorts");
+        for (unsigned minor = 0; minor < PAIR_PORTS; minor++)
+                if (is_shared[minor])
+                        json_write_u64(&draft->json, PAIR_PORT_FIRST + minor);
+        json_end_array(&draft->json);
+}
+
 static int write_peer(Draft *draft, RegistryTunnel *tunnel) {
         _cleanup_free_ uint32_t *blocks = NULL;
         size_t count;
@@ -142,6 +174,7 @@ static int write_peer(Draft *draft, RegistryTunnel *tunnel) {
         json_field_string(&draft->json, "key", json_text(tunnel->json, "key"));
         json_field_string(&draft->json, "address", json_text(tunnel->json, "address"));
         write_blocks(&draft->json, blocks, count);
+        write_mirror_ports(draft, tunnel->machine);
         json_end_object(&draft->json);
         return map_put(&draft->peers, slice_from(tunnel->machine), tunnel, NULL);
 }
