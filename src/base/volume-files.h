@@ -16,3 +16,6 @@
 
 /* Beside _data: fleet has made the volume, and the first request to create it still sets its labels and options. */
 #define VOLUME_UNUSED_FILE "unused"
+
+/* Beside _data: the volume's files are in a mirror, which fleet mounts there. While it is not mounted, no container may start. */
+#define VOLUME_MIRROR_FILE "mirror"

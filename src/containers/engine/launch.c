@@ -419,6 +419,8 @@ int container_prepare(Container *container, Error *error) {
         int r = container_resolve_links(container, &hosts, &environment, error);
 
         for (size_t i = 0; r >= 0 && i < container->n_volumes; i++)
+                r = volume_check_mirror(container->engine->settings, &container->volumes[i], error);
+        for (size_t i = 0; r >= 0 && i < container->n_volumes; i++)
                 r = volume_bind_pin(container, i, error);
         if (r >= 0)
                 r = endpoints_join(container, error);

@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <sys/mount.h>
 
+#include "base/volume-files.h"
 #include "containers/engine/volume-store.h"
 #include "containers/runtime/volume-options.h"
 #include "net/url.h"
@@ -41,6 +42,20 @@ static bool is_mounted(const char *path) {
         struct statx info;
 
         return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &info) >= 0 && info.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+int volume_check_mirror(const EngineSettings *settings, const ContainerVolume *volume, Error *error) {
+        _cleanup_free_ char *files = NULL, *note = NULL;
+
+        if (!volume->name)
+                return 0;
+        files = volume_files(settings->state_dir, volume->name);
+        note = str_printf("%s/volumes/%s/" VOLUME_MIRROR_FILE, settings->state_dir, volume->name);
+        if (!files || !note)
+                return -ENOMEM;
+        if (access(note, F_OK) < 0 || is_mounted(files))
+                return 0;
+        return error_set(error, -ENODEV, "volume %s is mirrored, and is not mounted on this machine now", volume->name);
 }
 
 int volume_attach(int fd, const char *target) {

@@ -9,6 +9,9 @@
 char *volume_source(const EngineSettings *settings, const char *name, const char *subpath);
 bool volume_needs_mount(const ContainerVolume *volume);
 
+/* -ENODEV: the volume lies in a mirror that is not mounted here, so the container would find it empty. */
+int volume_check_mirror(const EngineSettings *settings, const ContainerVolume *volume, Error *error);
+
 /* Mounts what `source` of volume_source() needs, unless it is mounted. Blocks; for any thread. */
 int volume_mount(const EngineSettings *settings, const char *name, const char *source, Error *error);
 
