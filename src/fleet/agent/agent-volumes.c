@@ -20,6 +20,11 @@ void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance) 
         agent->volumes.instance = instance;
 }
 
+void agent_touch_volumes(Agent *agent) {
+        agent->volumes.changed = true;
+        agent_touch_all(agent);
+}
+
 /* This machine as the mirror has it. NULL: it is not registered, or another machine with the same ID is. */
 static const RegistryMachine *own_machine(const Agent *agent) {
         const RegistryMachine *machine = registry_machine(agent->registry, agent->machine);

@@ -68,6 +68,9 @@ void agent_disable_health(Agent *agent);
 /* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
 void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
 
+/* The disk gives other answers than at the last round. */
+void agent_touch_volumes(Agent *agent);
+
 /* Whether a unit with that volume is loaded here, or that is not known yet. */
 bool agent_uses_volume(const Agent *agent, const char *name);
 
