@@ -1,6 +1,7 @@
 /* The way to the store: requests and replies take time, get lost, and are cut off; a store without a leader refuses. */
 #include <errno.h>
 
+#include "fleet/pair/record.h"
 #include "link-internal.h"
 #include "volumes.h"
 
@@ -244,6 +245,14 @@ void store_run(World *world) {
 
 /* ---- the seam ---- */
 
+static Usec draw_swap_delay(const Link *link, const StoreRequest *request) {
+        Random *chance = &link->world->link_chance;
+
+        if (link->swap_delay == 0 || request->verb != STORE_SET || !strstr(request->key, "/" PAIR_KEY "/") || random_chance(chance, 1, 2))
+                return 0;
+        return random_below(chance, link->swap_delay);
+}
+
 static LinkCall *call_new(Link *link, const StoreRequest *request, void *userdata) {
         LinkCall *call = calloc(1, sizeof(*call));
         World *world = link->world;
@@ -265,7 +274,7 @@ static LinkCall *call_new(Link *link, const StoreRequest *request, void *userdat
         call->request.prev_value = call->prev_value;
         list_init(&call->parcels);
         list_append(&link->calls, &call->node);
-        world_schedule(world, &call->timer, world->now + link_draw_delay(link));
+        world_schedule(world, &call->timer, world->now + link_draw_delay(link) + draw_swap_delay(link, request));
         return call;
 }
 

@@ -8,6 +8,7 @@
 #include "events.h"
 #include "illness.h"
 #include "network.h"
+#include "pairs.h"
 #include "programs.h"
 #include "recovery.h"
 #include "transfers.h"
@@ -75,6 +76,8 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         agent_registry_changed(machine->agent, change, subject);
         if (machine->copying)
                 copying_registry_changed(machine->copying, change);
+        if (machine->pairing)
+                pairing_registry_changed(machine->pairing, change);
         if (change == REGISTRY_STATE)
                 engine_state_changed(machine->engine, subject);
         else
@@ -140,6 +143,11 @@ static void on_routes_changed(void *userdata) {
         visitors_routes_changed(userdata);
 }
 
+static void on_volumes_changed(void *userdata) {
+        agent_touch_volumes(((Machine *)userdata)->agent);
+}
+
+static const PairingEvents pairing_events = {on_note, on_wake, is_in_use, on_volumes_changed};
 static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use, .unreadable = on_unreadable};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
@@ -148,6 +156,8 @@ static const NetworkingEvents networking_events = {.note = on_note, .wake = on_w
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 /* ---- turns ---- */
+
+static void on_left(void *userdata);
 
 static bool machine_runs_agent(const Machine *machine) {
         return presence_has_arrived(machine->presence) || machine->leaving;
@@ -159,6 +169,8 @@ static Usec machine_next(const Machine *machine) {
         next = min_of(next, recorder_next(machine->registry));
         if (machine->copying && machine_runs_agent(machine))
                 next = min_of(next, copying_next(machine->copying));
+        if (machine->pairing && machine_runs_agent(machine))
+                next = min_of(next, pairing_next(machine->pairing));
         return machine_runs_agent(machine) ? min_of(next, agent_next(machine->agent)) : next;
 }
 
@@ -188,6 +200,10 @@ static void machine_run(Machine *machine) {
                 engine_run(machine->engine, now);
                 if (cluster_globals_have_changed(&machine->cluster, machine->id))
                         agent_touch_all(machine->agent);
+                if (machine->pairing && machine_runs_agent(machine))
+                        pairing_run(machine->pairing, now, presence_regained(machine->presence, now));
+                if (machine->awaits_pairs && pairing_has_left(machine->pairing))
+                        on_left(machine);
                 if (machine_runs_agent(machine))
                         agent_run(machine->agent, now);
                 if (machine->copying && machine_runs_agent(machine))
@@ -404,8 +420,11 @@ void machine_start_daemon(Machine *machine) {
             agent_new(machine->id, machine->registry, &agent_events, runs_global, machine, &machine->agent) < 0 ||
             presence_new(&machine->record, &timing.partition, machine->registry, &presence_events, machine, &machine->presence) < 0)
                 abort();
+        if (pairs_host(machine))
+                machine->pairing = pairing_new(&(PairingConfig){machine->id, timing.partition.drift, &machine->cluster, pairs_host(machine), pairs_disk(machine),
+                                                                &pairing_events, machine});
         if (!machine->old)
-                agent_enable_volumes(machine->agent, &machine->disk.base, machine->instance);
+                agent_enable_volumes(machine->agent, machine->pairing ? pairing_disk(machine->pairing) : &machine->disk.base, machine->instance);
         if (machine->shelf)
                 machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
         network_daemon_starts(machine, timing.grace, &networking_events);
@@ -429,15 +448,17 @@ void machine_crash(Machine *machine) {
                 return;
         world_tell(machine->world, machine, "the daemon ends");
         machine->alive = false;
-        machine->leaving = false;
+        machine->leaving = machine->awaits_pairs = false;
         machine->blind = USEC_INFINITY;
         machine->troubled = machine->at_fault = machine->world->now;
         programs_daemon_ends(machine);
+        pairs_daemon_ends(machine);
         fake_supervisor_orphan(machine->fake);
         copying_close(machine->copying);
         machine->registry = registry_free(machine->registry);
         link_abandon(&machine->link);
         machine->copying = copying_free(machine->copying);
+        machine->pairing = pairing_free(machine->pairing);
         machine->engine = engine_free(machine->engine);
         machine->agent = agent_free(machine->agent);
         network_daemon_ends(machine);
@@ -456,6 +477,7 @@ void machine_power_off(Machine *machine) {
         replicas_watch_power_off(machine);
         network_watch_power_off(machine);
         guards_watch_power_off(machine);
+        pairs_watch_power_off(machine);
         lock_watch_power_off(machine);
         programs_watch_power_off(machine);
         visitors_watch_power_off(machine);
@@ -496,6 +518,9 @@ static void on_leave_over(World *world, Timer *timer) {
 static void on_left(void *userdata) {
         Machine *machine = userdata;
 
+        machine->awaits_pairs = machine->pairing && !pairing_has_left(machine->pairing);
+        if (machine->awaits_pairs)
+                return;
         engine_release(machine->engine);
         (void)presence_leave(machine->presence, NULL, NULL);
         world_schedule(machine->world, &machine->leave, machine->world->now + 200 * USEC_PER_MSEC);
@@ -507,6 +532,8 @@ void machine_leave(Machine *machine) {
         world_tell(machine->world, machine, "the daemon is told to leave");
         machine->leaving = true;
         world_schedule(machine->world, &machine->leave, machine->world->now + LEAVE_SEC * USEC_PER_SEC);
+        if (machine->pairing)
+                pairing_leave(machine->pairing);
         agent_leave(machine->agent, on_left);
         machine->awake = true;
         machine_turn(machine);

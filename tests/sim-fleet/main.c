@@ -9,6 +9,7 @@
 #include "base/options.h"
 #include "command.h"
 #include "illness.h"
+#include "pairs.h"
 #include "recovery.h"
 #include "transfers.h"
 #include "world.h"
@@ -28,10 +29,10 @@ typedef struct Report {
 typedef struct Arguments {
         char *seeds;
         uint64_t from, to, jobs;
-        bool verbose, help, deploys, recovery, illness, replicas;
+        bool verbose, help, deploys, recovery, illness, replicas, mirror;
 } Arguments;
 
-/* What runs a seed: world_run(), or with an option deploys_run(), recovery_run(), illness_run() or replicas_run(). */
+/* What runs a seed: world_run(), or with an option deploys_run(), recovery_run(), illness_run(), replicas_run() or pairs_run(). */
 static void (*run_world)(World *world, uint64_t seed, bool verbose) = world_run;
 
 static void run_seed(uint64_t seed, bool verbose, Report *report) {
@@ -57,7 +58,7 @@ static void print_failure(const Report *report) {
                 printf("    %s\n", world.story[i % STORY_LINES]);
         printf("    all of it: sim-fleet --seeds %" PRIu64 "-%" PRIu64 " --verbose%s\n", report->seed, report->seed,
                run_world == deploys_run ? " --deploys" : run_world == recovery_run ? " --recovery" : run_world == illness_run ? " --illness" :
-               run_world == replicas_run ? " --replicas" : "");
+               run_world == replicas_run ? " --replicas" : run_world == pairs_run ? " --mirror" : "");
 }
 
 /* A seed that does not replay exactly is of no use to anyone: the first one of a range is run twice. */
@@ -208,6 +209,7 @@ int main(int argc, char **argv) {
                 {.name = "recovery", .type = OPTION_SWITCH, .help = "runs a group that recovers by itself instead", .target = &arguments.recovery},
                 {.name = "illness", .type = OPTION_SWITCH, .help = "runs machines that fall ill instead", .target = &arguments.illness},
                 {.name = "replicas", .type = OPTION_SWITCH, .help = "runs instances with the same data instead", .target = &arguments.replicas},
+                {.name = "mirror", .type = OPTION_SWITCH, .help = "runs a mirrored group instead", .target = &arguments.mirror},
                 {.name = "jobs", .type = OPTION_U64, .argument = "N", .help = "processes (default: one for each core)", .target = &arguments.jobs},
                 {.name = "help", .type = OPTION_SWITCH, .help = "prints this", .target = &arguments.help},
                 {.name = NULL},
@@ -225,7 +227,7 @@ int main(int argc, char **argv) {
                 if (r < 0)
                         fprintf(stderr, "sim-fleet: %s\n", error.text);
                 run_world = arguments.deploys ? deploys_run : arguments.recovery ? recovery_run : arguments.illness ? illness_run :
-                            arguments.replicas ? replicas_run : world_run;
+                            arguments.replicas ? replicas_run : arguments.mirror ? pairs_run : world_run;
                 r = r < 0 ? 2 : run_range(&arguments);
         }
         free(arguments.seeds);

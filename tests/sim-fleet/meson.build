@@ -4,6 +4,7 @@ sim_fleet_sources = files(
   'command.c',
   'copier.c',
   'deploys.c',
+  'drbd.c',
   'end.c',
   'engines.c',
   'events.c',
@@ -17,6 +18,9 @@ sim_fleet_sources = files(
   'main.c',
   'network.c',
   'old-release.c',
+  'pair-host.c',
+  'pair-watch.c',
+  'pairs.c',
   'people.c',
   'programs.c',
   'queue.c',
@@ -43,6 +47,7 @@ test('sim-deploys', sim_fleet, args: ['--deploys', '--seeds', '1-1'], suite: 'un
 test('sim-recovery', sim_fleet, args: ['--recovery', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-illness', sim_fleet, args: ['--illness', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 test('sim-replicas', sim_fleet, args: ['--replicas', '--seeds', '1-1'], suite: 'unit', timeout: 120)
+test('sim-mirror', sim_fleet, args: ['--mirror', '--seeds', '1-1'], suite: 'unit', timeout: 120)
 # This seed cuts the old home off in the middle of a move.
 test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)
 

@@ -73,11 +73,17 @@ size_t guards_count_answering(const Machine *machine) {
         return count;
 }
 
+bool guards_database_runs(const Machine *machine) {
+        return kernel_of(machine)->programs[0].runs;
+}
+
 /* A unit without data has no generation of its own. It must not answer on one machine while it does on another. */
 static void check_program(World *world, const Kernel *kernel, size_t unit) {
         const Program *program = &kernel->programs[unit];
 
         if (!answers(kernel, program) || kernel->has_slept)
+                return;
+        if (unit < GROUP_UNITS && world->pairs && program->generation == 0) /* no container starts without its mirror */
                 return;
         if (unit < GROUP_UNITS && program->generation < world->guards->answered)
                 world_violate(world, "%s answers on %.4s with generation %" PRIu64 ", after generation %" PRIu64 " has",

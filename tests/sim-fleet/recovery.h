@@ -25,6 +25,9 @@ void guards_tell_roles(World *world, Registry *registry);
 /* How many of the group's units run on the machine, and could answer a client now. */
 size_t guards_count_answering(const Machine *machine);
 
+/* Whether the first of them runs there, with or without a lease. */
+bool guards_database_runs(const Machine *machine);
+
 /* Nothing may be recovered from the machine for 15 minutes, unless it gets a new lease. */
 void guards_promise_patience(Machine *machine);
 

@@ -204,7 +204,8 @@ void stage_begin(Stage *stage, World *world, uint64_t seed, bool verbose, bool i
 }
 
 void stage_end(const Stage *stage) {
-        transfers_watch_end(stage->world);
+        if (stage->world->truth)
+                transfers_watch_end(stage->world);
         world_deinit(stage->world);
         guards_end(stage->world);
         network_end(stage->world);

@@ -57,6 +57,8 @@ const char *count_name(Count count) {
                 [COUNT_ROLLOUT_STEPS] = "steps of rollouts",
                 [COUNT_COMMANDS_KILLED] = "commands that died",
                 [COUNT_SCHEDULED_RUNS] = "scheduled runs",
+                [COUNT_MIRRORED_WRITES] = "confirmed writes to a mirror",
+                [COUNT_PARTNERS_REFUSED] = "partners that DRBD refused for good",
                 [COUNT_VISITS] = "requests of visitors",
                 [COUNT_ENGINES_AWAY] = "container engines that went away",
                 [COUNT_CONTAINERS_OUTLASTING] = "containers that outlasted their units",

@@ -12,6 +12,7 @@
 #include "fleet/registry/cluster.h"
 #include "fleet/copy/service/copying.h"
 #include "fleet/engine.h"
+#include "fleet/pair/service/pairing.h"
 #include "fleet/presence.h"
 #include "fleet/volume/fake-disk.h"
 #include "store/client/fake/fake-storeclient.h"
@@ -51,6 +52,7 @@ typedef struct Visitors Visitors;
 typedef struct Guards Guards;
 typedef struct Bodies Bodies;
 typedef struct Lock Lock;
+typedef struct PairWorld PairWorld;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -100,6 +102,8 @@ typedef enum Count {
         COUNT_RECOVERIES,
         COUNT_AILMENTS,
         COUNT_TAKEOVERS,
+        COUNT_MIRRORED_WRITES,
+        COUNT_PARTNERS_REFUSED,
         COUNT_KINDS,
 } Count;
 
@@ -146,6 +150,7 @@ typedef struct Link {
         bool cut;
         Usec slow;        /* on top of the plan's delay */
         Usec sync;        /* what each sync of the disk takes, one after the other; 0: nothing */
+        Usec swap_delay;  /* most that every second write of a pair's record takes on top */
         Usec deaf_until;  /* writes are lost before then */
         Usec mute_until;  /* replies are */
         Usec blind_until; /* events are held back until then */
@@ -164,6 +169,7 @@ struct Machine {
         bool alive;       /* its daemon runs */
         bool lost;        /* for ever */
         bool leaving;     /* and is about to end */
+        bool awaits_pairs; /* it is leaving, and its units have stopped */
         bool partitioned; /* as FleetServer's */
         bool awake, turning;
         Usec stalled_until; /* its daemon has no turn, and nothing leaves it */
@@ -175,6 +181,7 @@ struct Machine {
         Presence *presence;
         Copying *copying; /* these two only in the seeds of transfers.c */
         Shelf *shelf;
+        Pairing *pairing; /* only in the seeds of pairs.c */
         FakeSupervisor *fake;
         Timer retry, run, units, start, leave, mend;
         void (*retry_expired)(void *registry);
@@ -327,6 +334,7 @@ struct World {
         Guards *guards; /* NULL unless the seed is for recovery.c or illness.c */
         Bodies *bodies; /* NULL unless the seed is for illness.c */
         Lock *lock; /* likewise */
+        PairWorld *pairs; /* NULL unless the seed is for pairs.c */
         bool copies_fail;
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */

@@ -47,6 +47,7 @@ def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, c
                                               ("data", "recovery", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 3}", "--recovery"]),
                                               ("fleet", "illness", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 6}", "--illness"]),
                                               ("data", "replicas", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 6}", "--replicas"]),
+                                              ("data", "mirrors", "sim-fleet/sim-fleet", [f"1-{fleet_seeds // 6}", "--mirror"]),
                                               ("cluster", "faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
         if features is None or feature in features:
             run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
