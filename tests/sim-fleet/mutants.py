@@ -29,7 +29,7 @@ def simulate() -> tuple[str, str, float]:
 
 
 def try_mutant(patch: Path) -> bool:
-    mutants.OPTIONS[:] = [f"--{kind}" for kind in ("deploys", "recovery", "illness", "replicas") if patch.name.startswith(f"{kind}-")]
+    mutants.OPTIONS[:] = [f"--{kind}" for kind in ("deploys", "recovery", "illness", "replicas", "mirror") if patch.name.startswith(f"{kind}-")]
     return try_once(patch)
 
 
