@@ -1,3 +1,7 @@
 fleet_pair_local_dependencies = [fleet_registry_dep, fleet_disk_dep, daemon_dep]
 libfleet_pair_local = static_library('fleet-pair-local', files('local-pairs.c', 'site.c'), dependencies: fleet_pair_local_dependencies)
 fleet_pair_local_dep = declare_dependency(link_with: libfleet_pair_local, dependencies: fleet_pair_local_dependencies)
+
+# No command makes a mirror yet, so it is not installed. The tests copy it to their machines.
+faering_mirror = executable('faering-mirror', 'main.c', 'drbd.c', 'files.c', 'mounts.c', 'users.c', include_directories: source_root,
+                            implicit_include_directories: false, dependencies: [fleet_pair_local_dep], install: false)
