@@ -26,6 +26,8 @@
 #include "fleet/guarded-prefix.h"
 #include "fleet/keys/ports.h"
 #include "fleet/listeners.h"
+#include "fleet/pair/local/local-pairs.h"
+#include "fleet/pair/service/pairing.h"
 #include "fleet/presence.h"
 #include "fleet/registry/illness.h"
 #include "fleet/registry/names.h"
@@ -53,6 +55,8 @@ struct FleetServer {
         Presence *presence;
         Copying *copying;
         LocalCopier *copier;  /* of that and the API */
+        Pairing *pairing;
+        LocalPairs pairs;     /* of that */
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
@@ -86,6 +90,7 @@ struct FleetServer {
         bool partitioned;     /* see presence_is_partitioned() */
         bool awake;           /* something has changed in this turn */
         bool handles_open, stopping, closing;
+        bool awaits_pairs;    /* stopping: all units have ended, and mirrors are still being taken down */
         bool telling;         /* stopping: all units have ended, the store is told */
         bool unregistered;    /* stopping: only the last events are still to be written */
 };
@@ -93,6 +98,7 @@ struct FleetServer {
 static void server_run(FleetServer *server);
 static void server_close(FleetServer *server);
 static void server_note_leave(FleetServer *server);
+static void on_left(void *userdata);
 
 /* ---- the registry ---- */
 
@@ -129,6 +135,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         agent_registry_changed(server->agent, change, subject);
         voters_registry_changed(&server->voters, change);
         copying_registry_changed(server->copying, change);
+        pairing_registry_changed(server->pairing, change);
         secret_service_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
                 engine_state_changed(server->engine, subject);
@@ -247,6 +254,12 @@ static void on_unreadable(void *userdata, const char *volume) {
 
 static const CopyingEvents copying_events = {
         .note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use, .unreadable = on_unreadable};
+
+static void on_volumes_changed(void *userdata) {
+        agent_touch_volumes(((FleetServer *)userdata)->agent);
+}
+
+static const PairingEvents pairing_events = {.note = on_note, .wake = on_wake, .is_in_use = is_in_use, .volumes_changed = on_volumes_changed};
 
 static bool locks_out(void *userdata, const char *application) {
         return agent_locks_out(((FleetServer *)userdata)->agent, application, clock_monotonic());
@@ -370,6 +383,7 @@ static Usec server_next(const FleetServer *server) {
         if (!server_runs_agent(server))
                 return next;
         next = min_of(next, copying_next(server->copying));
+        next = min_of(next, pairing_next(server->pairing));
         return min_of(next, agent_next(server->agent));
 }
 
@@ -413,11 +427,14 @@ static void server_run(FleetServer *server) {
                 if (cluster_globals_have_changed(&server->cluster, server->settings->machine.id))
                         agent_touch_all(server->agent);
                 if (server_runs_agent(server)) {
+                        pairing_run(server->pairing, now, presence_regained(server->presence, now));
                         agent_run(server->agent, now);
                         copying_run(server->copying, now);
                         store_lead_run(&server->store_lead, now);
                         entrance_run(server->entrance, engine_leads(server->engine, now), now);
                 }
+                if (server->awaits_pairs && !server->closing)
+                        on_left(server);
                 if (server->closing)
                         return;
                 recorder_run(server->registry, engine_leads(server->engine, now));
@@ -531,6 +548,27 @@ static int server_open_copying(FleetServer *server) {
         return server->copying ? 0 : -ENOMEM;
 }
 
+/* After the sealing, which finds the prefix. */
+static int server_open_pairing(FleetServer *server) {
+        const FleetSettings *settings = server->settings;
+        const TlsFlags *tls = &settings->store_tls;
+
+        server->pairs = (LocalPairs){
+                .loop = server->loop,
+                .machine = settings->machine.id,
+                .volumes = &server->volumes,
+                .store = {settings->etcd_servers, server->prefix, settings->etcd_username ?: "", settings->etcd_password ?: "",
+                          tls->cert_file ?: "", tls->key_file ?: "", tls->ca_file ?: ""},
+        };
+        local_pairs_init(&server->pairs);
+        server->pairing = pairing_new(&(PairingConfig){settings->machine.id, settings->timing.partition.drift, &server->cluster,
+                                                       &server->pairs.base, &server->volumes.base, &pairing_events, server});
+        if (!server->pairing)
+                return -ENOMEM;
+        agent_enable_volumes(server->agent, pairing_disk(server->pairing), settings->machine.instance);
+        return 0;
+}
+
 static void server_open_key_ports(FleetServer *server) {
         Error error = ERROR_NONE;
 
@@ -579,12 +617,13 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
         if (r >= 0) {
                 local_volumes_init(&server->volumes, settings->state_dir, settings->volumes_dir);
                 server->volumes.must_not_hang = true;
-                agent_enable_volumes(server->agent, &server->volumes.base, settings->machine.instance);
                 server->prober = health_prober_new(loop);
                 r = server->prober ? agent_enable_health(server->agent, &health_prober_ops, server->prober) : -ENOMEM;
         }
         if (r >= 0)
                 r = server_open_sealing(server);
+        if (r >= 0)
+                r = server_open_pairing(server);
         if (r >= 0)
                 r = presence_new(&settings->machine, &settings->timing.partition, server->registry, &presence_events, server,
                                  &server->presence);
@@ -705,6 +744,7 @@ static void server_close(FleetServer *server) {
         key_ports_close(&server->key_ports);
         copying_close(server->copying);
         local_copier_close(server->copier);
+        local_pairs_close(&server->pairs);
         if (server->agent)
                 agent_disable_health(server->agent);
         if (server->agent)
@@ -738,6 +778,9 @@ static void on_unregistered(void *userdata, const StoreReply *reply) {
 static void on_left(void *userdata) {
         FleetServer *server = userdata;
 
+        server->awaits_pairs = !pairing_has_left(server->pairing);
+        if (server->awaits_pairs)
+                return;
         engine_release(server->engine);
         if (presence_leave(server->presence, on_unregistered, server) < 0)
                 server_close(server);
@@ -753,7 +796,7 @@ static void on_leave_timeout(uv_timer_t *timer) {
 }
 
 static void server_note_leave(FleetServer *server) {
-        if (!server->stopping || server->yielded || server->telling || !agent_is_idle(server->agent))
+        if (!server->stopping || server->yielded || server->telling || !agent_is_idle(server->agent) || !pairing_is_down(server->pairing))
                 return;
         server->telling = true;
         (void)uv_timer_start(&server->leave, on_leave_timeout, TELL_MSEC, 0);
@@ -765,6 +808,7 @@ void fleet_server_stop(FleetServer *server) {
         server->stopping = true;
         server->yielded = NULL;
         (void)uv_timer_start(&server->leave, on_leave_timeout, LEAVE_MSEC, 0);
+        pairing_leave(server->pairing);
         agent_leave(server->agent, on_left);
         server->awake = true;
 }
@@ -790,6 +834,7 @@ void fleet_server_yield(FleetServer *server, void (*ready)(void *userdata), void
         engine_release(server->engine);
         copying_close(server->copying); /* the next life would not know its processes */
         local_copier_close(server->copier);
+        local_pairs_close(&server->pairs);
         entrance_close(server->entrance);
         (void)uv_timer_start(&server->leave, on_yield_step, YIELD_STEP_MSEC, YIELD_STEP_MSEC);
 }
@@ -815,6 +860,7 @@ FleetServer *fleet_server_free(FleetServer *server) {
         networking_free(server->networking);
         copying_free(server->copying);
         local_copier_free(server->copier);
+        pairing_free(server->pairing);
         secret_service_free(server->sealing);
         entrance_free(server->entrance);
         free(server->files_dir);
