@@ -42,7 +42,7 @@ FEATURES = (
             end_to_end="entrance"),
     Feature("deploy-keys", "app/deploy-key", "gate", "",
             end_to_end="hosts_docs_push"),
-    Feature("data", "data fleet/copy fleet/disk fleet/pair fleet/recovery fleet/volume", "offsite volume", "tests/data/drbd",
+    Feature("data", "data fleet/copy fleet/disk fleet/pair fleet/recovery fleet/volume", "offsite volume", "tests/data/drbd tests/data/mirror",
             end_to_end="docs_moving_data docs_recovery hosts_docs_volumes machines_offsite_reading"),
     Feature("postgres", "fleet/keys", "", "data/examples/postgres data/examples/postgres.edition tests/sim-postgres",
             end_to_end="postgres_log postgres_rules postgres_settings postgres_simulation hosts_applications_keys"),
