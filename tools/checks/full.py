@@ -27,6 +27,7 @@ CANDIDATES = {
     "full-deploy-key-packages": f"{PACKAGING} src/cli/gate src/app/deploy-key",
     "full-drbd-model": "tests/sim-fleet/drbd.c tests/sim-fleet/drbd-script.c tests/data/drbd",
     "full-fallback-application": f"{PACKAGING} docs/formats src/app/model",
+    "full-mirror": "src/fleet/pair src/fleet/recovery tests/data/mirror tests/full/slow-clock.c",
     "full-network": "src/host/boot tests/data/network",
     "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
     "full-setup-packages": f"{PACKAGING} setup data/setup",
