@@ -320,6 +320,10 @@ static void home_is_lost_while_alone(Stage *stage) {
 
         set_tunnel(stage, false);
         pass(stage, 15 * SEC);
+        if (draw(stage, 2)) { /* the partner is about to catch up, so DRBD has ceased to call it outdated */
+                set_tunnel(stage, true);
+                await_link(stage, home, PAIR_LINK_SOURCE);
+        }
         machine_power_off(home->machine);
         set_tunnel(stage, true);
         expect_silence(stage, 3 * stage->due);
