@@ -259,7 +259,11 @@ static void on_volumes_changed(void *userdata) {
         agent_touch_volumes(((FleetServer *)userdata)->agent);
 }
 
-static const PairingEvents pairing_events = {.note = on_note, .wake = on_wake, .is_in_use = is_in_use, .volumes_changed = on_volumes_changed};
+static bool has_unit_on(void *userdata, const char *volume) {
+        return agent_has_unit_on_volume(((FleetServer *)userdata)->agent, volume);
+}
+
+static const PairingEvents pairing_events = {.note = on_note, .wake = on_wake, .has_unit_on = has_unit_on, .volumes_changed = on_volumes_changed};
 
 static bool locks_out(void *userdata, const char *application) {
         return agent_locks_out(((FleetServer *)userdata)->agent, application, clock_monotonic());

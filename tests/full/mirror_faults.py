@@ -148,6 +148,7 @@ def reboot(scene: Scene, guest: MirrorGuest) -> None:
 def home_reboots(scene: Scene) -> None:
     reboot(scene, scene.home)
     scene.expect_writes(scene.partner)
+    assert scene.outage and scene.outage <= TAKEOVER_SECONDS
     scene.home.wait_booted()
 
 

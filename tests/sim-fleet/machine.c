@@ -147,7 +147,11 @@ static void on_volumes_changed(void *userdata) {
         agent_touch_volumes(((Machine *)userdata)->agent);
 }
 
-static const PairingEvents pairing_events = {on_note, on_wake, is_in_use, on_volumes_changed};
+static bool has_unit_on(void *userdata, const char *volume) {
+        return agent_has_unit_on_volume(((Machine *)userdata)->agent, volume);
+}
+
+static const PairingEvents pairing_events = {on_note, on_wake, has_unit_on, on_volumes_changed};
 static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use, .unreadable = on_unreadable};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};

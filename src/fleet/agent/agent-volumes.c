@@ -73,7 +73,7 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit) {
         return true;
 }
 
-bool agent_uses_volume(const Agent *agent, const char *name) {
+bool agent_has_unit_on_volume(const Agent *agent, const char *name) {
         if (!agent->met)
                 return true;
         map_foreach (&agent->units, entry) {
@@ -82,7 +82,11 @@ bool agent_uses_volume(const Agent *agent, const char *name) {
                 if (unit->loaded && string_list_contains(&unit->volumes, name))
                         return true;
         }
-        return agent_containers_may_write(agent, name);
+        return false;
+}
+
+bool agent_uses_volume(const Agent *agent, const char *name) {
+        return agent_has_unit_on_volume(agent, name) || agent_containers_may_write(agent, name);
 }
 
 bool agent_runs_on_volume(const Agent *agent, const char *name) {

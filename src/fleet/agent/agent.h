@@ -72,6 +72,9 @@ void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
 void agent_touch_volumes(Agent *agent);
 
 /* Whether a unit with that volume is loaded here, or that is not known yet. */
+bool agent_has_unit_on_volume(const Agent *agent, const char *name);
+
+/* That, or a container of such a unit may still run. An agent that leaves never learns that none does. */
 bool agent_uses_volume(const Agent *agent, const char *name);
 
 /* Unpacks the bundles of units from now on; without it Files= has no effect. Borrows `sealing`. */

@@ -230,7 +230,7 @@ static bool is_undisputed(const Pairing *pairing, const PairRecord *record) {
 
 static bool is_in_use(const Pairing *pairing, const PairRecord *record) {
         for (size_t i = 0; i < record->volumes.length; i++)
-                if (pairing->config.events->is_in_use(pairing->config.userdata, record->volumes.items[i]))
+                if (pairing->config.events->has_unit_on(pairing->config.userdata, record->volumes.items[i]))
                         return true;
         return false;
 }

@@ -16,8 +16,9 @@ typedef struct PairingEvents {
         void (*note)(void *userdata, const char *text);
         /* Something has changed: call pairing_run() soon. */
         void (*wake)(void *userdata);
-        /* Whether units on this machine may still write to the volume. */
-        bool (*is_in_use)(void *userdata, const char *volume);
+        /* Whether a unit with the volume is loaded here. A container that outlasts its unit makes the release fail, and
+         * the abort that follows kills it. */
+        bool (*has_unit_on)(void *userdata, const char *volume);
         /* A pair was mounted or unmounted, so pairing_disk() gives other answers. */
         void (*volumes_changed)(void *userdata);
 } PairingEvents;
