@@ -45,14 +45,18 @@ def find_longest(log: str, begun: float, ended: float) -> float:
 def freeze_with_dirty_pages(cluster: MirrorCluster, is_foreign: bool) -> Freeze:
     """Freezes the home's device under a writer that does not sync, until fleet gives it up. The store keeps its majority.
 
-    With `is_foreign`, another control group has just written the same file. The kernel then counts the dirty pages for that one."""
+    With `is_foreign`, another control group has just written the same file. The kernel then counts the dirty pages for that one, and does not slow
+    a writer down that has no other files."""
     home = cluster.member("home")
     home.sh(f"systemd-run -q -u probe-store sh -c '{REPEAT.format(PROBES['store']).replace('$', '$$')} >/run/probe-store'")
     for name in ("commit", "upload"):
         home.sh(f"docker run -d --name {name} --network none mirror-shop sh -c '{REPEAT.format(PROBES[name])}'")
     if is_foreign:
         home.sh("cd /var/lib/faering/containers/volumes/shop_files/_data; rm -f hog; dd if=/dev/zero of=hog bs=1M count=1 2>&1")
-    begun = float(home.sh(f"docker exec -d {FRONT} sh -c '{HOG}'; sleep {0.5 if is_foreign else 4}; drbdsetup suspend-io 7; cat /proc/uptime").split()[0])
+    home.sh("docker run -d --name hog --network none -v shop_files:/files mirror-shop sleep 1000")
+    write, freeze = f"docker exec -d hog sh -c '{HOG}'", "drbdsetup suspend-io 7"
+    home.sh(f"{freeze}; {write}" if is_foreign else f"{write}; sleep 4; {freeze}")
+    begun = read_uptime(home)
     cluster.clock.sleep(25)
     dirty = int(home.sh("awk '/^(Dirty|Writeback):/ { sum += $2 } END { print sum }' /proc/meminfo")) // 1024
     cluster.clock.wait_until(home.drbd, lambda: " s---" not in home.drbd(), 30)
@@ -60,7 +64,7 @@ def freeze_with_dirty_pages(cluster: MirrorCluster, is_foreign: bool) -> Freeze:
     cluster.await_writes()
     logs = {"store": home.sh("systemctl stop probe-store; cat /run/probe-store"),
             **{name: home.sh(f"docker logs {name}; docker rm -f {name} >/dev/null") for name in ("commit", "upload")}}
-    home.sh(f"docker exec {FRONT} rm /files/hog")
+    home.sh(f"docker rm -f hog; docker exec {FRONT} rm -f /files/hog")
     return Freeze(home.sh("uname -r"), ended - begun, dirty, {name: find_longest(log, begun, ended) for name, log in logs.items()})
 
 

@@ -72,7 +72,11 @@ def test_neighbours_work_while_the_mirror_is_frozen(cluster: MirrorCluster, numb
         play(cluster, home_loses_cable)
     freeze = freeze_with_dirty_pages(cluster, is_foreign)
     print(freeze)
-    assert max(freeze.longest.values()) < ANSWER_SECONDS
+    assert max(freeze.longest["store"], freeze.longest["commit"]) < ANSWER_SECONDS
+    if freeze.kernel.startswith("6.1."):  # it has no strict limits, so large writes crawl until the freeze ends
+        assert freeze.longest["upload"] < freeze.seconds
+    else:
+        assert freeze.longest["upload"] < ANSWER_SECONDS
     cluster.await_paired()
     cluster.check_rows()
 

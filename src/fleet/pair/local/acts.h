@@ -21,6 +21,11 @@ typedef enum PairFile {
 
 int pair_open_loop(const PairSite *site, PairFile file, PairLoop *ret, Error *error);
 
+/* ---- dirty-pages.c ---- */
+
+/* Also changes the settings of the disks that hold Faering's data, until the machine reboots. */
+int pair_limit_dirty_pages(const PairSite *site, Error *error);
+
 /* ---- drbd.c ---- */
 
 /* A minor number or a port as an argument of a program. */

@@ -12,8 +12,7 @@
 #include "os/run-program.h"
 
 #define HELPER_SETTING "/sys/module/drbd/parameters/usermode_helper"
-#define LINK_FILE "link"   /* both ends of the connection, which DRBD needs to end it */
-#define DIRTY_PERCENT "10" /* of the machine's limit for dirty pages */
+#define LINK_FILE "link" /* both ends of the connection, which DRBD needs to end it */
 
 enum { HELPER_PATH_MAX = 79, RELEASE_SECONDS = 20, RELEASE_STEP_MSEC = 50, ARGUMENT_SIZE = 128 };
 
@@ -77,23 +76,6 @@ static int become_helper(Error *error) {
         return r < 0 ? error_set_errno(error, r, "cannot write to " HELPER_SETTING) : 0;
 }
 
-/* The dirty pages of a frozen device count against the limit of the whole machine. Linux 6.1 has no strict limit. */
-static int limit_dirty_pages(const PairSite *site, Error *error) {
-        static const char *const settings[][2] = {{"max_ratio", DIRTY_PERCENT}, {"strict_limit", "1"}};
-
-        for (size_t i = 0; i < ARRAY_SIZE(settings); i++) {
-                char path[ARGUMENT_SIZE];
-                int r;
-
-                (void)snprintf(path, sizeof(path), "/sys/class/bdi/%d:%u/%s", DRBD_MAJOR, site->record.minor,
-                               settings[i][0]);
-                r = file_write(path, settings[i][1]);
-                if (r < 0 && r != -ENOENT)
-                        return error_set_errno(error, r, "cannot write to %s", path);
-        }
-        return 0;
-}
-
 static int attach_loops(const PairSite *site, const char *data, const char *meta, Error *error) {
         const Argument resource = join(PAIR_RESOURCE_PREFIX, site->name);
         const NumberText minor = pair_number_text(site->record.minor);
@@ -104,7 +86,7 @@ static int attach_loops(const PairSite *site, const char *data, const char *meta
         r = RUN(error, "drbdsetup", "new-minor", resource.text, minor.text, "0");
         if (r < 0)
                 return r;
-        r = limit_dirty_pages(site, error);
+        r = pair_limit_dirty_pages(site, error);
         if (r < 0)
                 return r;
         return RUN(error, "drbdsetup", "attach", minor.text, data, meta, "flexible", "--fencing=resource-and-stonith",

@@ -3,5 +3,5 @@ libfleet_pair_local = static_library('fleet-pair-local', files('local-pairs.c', 
 fleet_pair_local_dep = declare_dependency(link_with: libfleet_pair_local, dependencies: fleet_pair_local_dependencies)
 
 # No command makes a mirror yet, so it is not installed. The tests copy it to their machines.
-faering_mirror = executable('faering-mirror', 'main.c', 'drbd.c', 'files.c', 'mounts.c', 'users.c', include_directories: source_root,
+faering_mirror = executable('faering-mirror', 'main.c', 'dirty-pages.c', 'drbd.c', 'files.c', 'mounts.c', 'users.c', include_directories: source_root,
                             implicit_include_directories: false, dependencies: [fleet_pair_local_dep], install: false)
