@@ -129,10 +129,10 @@ def daemons_crash(scene: Scene) -> None:
 def store_is_away(scene: Scene) -> None:
     others = [scene.cluster.third, scene.partner]
     for guest in others:
-        guest.sh("systemctl kill --kill-who=main --signal=STOP faering-store")
+        guest.sh("systemctl stop faering-store")
     scene.sleep(25)
     for guest in others:
-        guest.sh("systemctl kill --kill-who=main --signal=CONT faering-store")
+        guest.sh("! systemctl is-active faering-store && systemctl start faering-store")
     scene.expect_writes(scene.home)
 
 
