@@ -356,7 +356,8 @@ def test_the_log_of_an_absent_member_goes_when_other_data_needs_the_room(shop):
     first, second, absent = shop.members()
 
     def megabytes(host):
-        return int(inside(host, "du -sm ~/data/pg_wal").split()[0])
+        """Unlike du, this function expects that files are removed while it counts."""
+        return int(sql(host, "SELECT sum(size)::bigint >> 20 FROM pg_ls_waldir()"))
 
     inside(first, "patronictl edit-config --force --pg max_wal_size=32MB --pg min_wal_size=4MB --pg wal_keep_size=16MB")
     with shop.says(absent, "does not continue its own"), stopped(absent):
@@ -534,9 +535,16 @@ def test_a_copy_spares_the_primary_and_is_drilled_and_rewound_to_as_printed(shop
 
 @second_cluster
 def test_the_removal_of_a_machine_counts_the_copies_of_all_members_together(shop):
+    def runs_for_fleet(number):
+        rows = json.loads(shop.faering("app", "ps", "shop", "--json").stdout)
+        return ("postgres", number, "running") in {(row["service"], str(row["instance"]), row["state"]) for row in rows}
+
     first, *standbys = shop.members()
     for standby in standbys:
+        number = container(standby).rpartition(".")[2]
+        assert runs_for_fleet(number)
         with stopped(standby):
+            shop.wait("fleet knows of the stop, and so copies the other standby", lambda number=number: not runs_for_fleet(number))
             shop.faering("volume", "copy", "shop.postgres")
         shop.wait_whole()
     copies = [copy for copy in json.loads(shop.faering("volume", "copies", "shop.postgres", "-o", "json").stdout) if copy["reason"] != "replaced"]
