@@ -75,6 +75,7 @@ static int follow_unit(const Picture *picture, CopyGroup *group, Map *known, con
         group->keep = max_of(group->keep, asks->copying.keep);
         group->pause = max_of(group->pause, asks->copying.pause);
         group->recover_after = max_of(group->recover_after, asks->copying.recover_after);
+        group->mirror = max_of(group->mirror, asks->copying.mirror);
         return add_users(group, known, &unit->name->followers)
                        ?: unit->team ? add_users(group, known, &unit->team->members)
                                      : 0;

@@ -13,6 +13,7 @@ typedef struct CopyGroup {
         Usec keep, pause;   /* the longest that is said, or the default */
         StringList to;      /* all of CopyTo= */
         Usec recover_after; /* the longest RecoverAfter=; 0: the group is not guarded, and a person recovers it */
+        uint64_t mirror;    /* the largest Mirror=; 0: none is asked for */
 } CopyGroup;
 
 void copy_group_deinit(CopyGroup *group);

@@ -529,6 +529,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
         picture->with_keys -= unit_application_key(unit->requirements) != NULL;
         picture->with_paths -= unit->requirements->paths.length > 0;
         picture->with_guards -= unit->requirements->copying.recover_after > 0;
+        picture->with_mirrors -= unit->requirements->copying.mirror > 0;
         picture->with_routes -= unit_new_form(unit->requirements) != NULL;
         picture->with_same_data -= unit->requirements->same_data.length > 0;
         picture->with_passthrough -= unit_networking_passes_through(&unit->requirements->networking);
@@ -556,6 +557,7 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
         picture->with_keys += unit_application_key(unit->requirements) != NULL;
         picture->with_paths += unit->requirements->paths.length > 0;
         picture->with_guards += unit->requirements->copying.recover_after > 0;
+        picture->with_mirrors += unit->requirements->copying.mirror > 0;
         picture->with_routes += unit_new_form(unit->requirements) != NULL;
         picture->with_same_data += unit->requirements->same_data.length > 0;
         picture->with_passthrough += unit_networking_passes_through(&unit->requirements->networking);

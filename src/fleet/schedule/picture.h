@@ -34,6 +34,7 @@ enum {
         APPLICATIONS_QUESTIONS = 8,   /* its entrance says when a withdrawn instance has no requests */
         APPLICATIONS_ILLNESS = 8,     /* it judges its own health, and its engine relieves ill machines */
         APPLICATIONS_SAME_DATA = 8,   /* SameData=, StatusRole=, and transfers with parts */
+        APPLICATIONS_MIRROR = 8,      /* Mirror= */
         APPLICATIONS_NEWEST = APPLICATIONS_PASSTHROUGH,
 };
 
@@ -204,6 +205,7 @@ typedef struct Picture {
         size_t with_keys;        /* units that use a key of application-keys.h */
         size_t with_paths;        /* units with NeedsPath= */
         size_t with_guards;       /* units with RecoverAfter= */
+        size_t with_mirrors;      /* units with Mirror= */
         size_t with_routes;       /* units for which unit_new_form() names something */
         size_t with_passthrough;  /* those of them that have that word in Publish= */
         size_t with_same_data;    /* units with SameData= */

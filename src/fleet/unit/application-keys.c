@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "base/size.h"
 #include "fleet/unit/validate.h"
 #include "units/file/value.h"
 
@@ -164,6 +165,20 @@ static int read_recover_after(const char *line, UnitRequirements *to, Error *err
         return unit_copy_time_parse(UNIT_RECOVER_AFTER, line, &to->copying.recover_after, error);
 }
 
+int unit_mirror_size_parse(const char *text, uint64_t *ret, Error *error) {
+        const uint64_t step = (uint64_t)1 << 20;
+        uint64_t size;
+
+        if (size_parse(slice_from(text), &size) < 0 || size < UNIT_MIRROR_MIN || size > UNIT_MIRROR_MAX)
+                return error_set(error, -EINVAL, "expected a size from 512M to 4T, such as 20G");
+        *ret = (size + step - 1) / step * step;
+        return 0;
+}
+
+static int read_mirror(const char *line, UnitRequirements *to, Error *error) {
+        return unit_mirror_size_parse(line, &to->copying.mirror, error);
+}
+
 static int read_copy_to(const char *word, UnitRequirements *to, Error *error) {
         return unit_host_name_check(word, error) ?: add_word(&to->copying.to, word, error);
 }
@@ -221,6 +236,7 @@ static const ApplicationKey keys[] = {
         {"CopyTo", read_copy_to, true},
         {"CopyBefore", read_copy_before, false},
         {"RecoverAfter", read_recover_after, false},
+        {"Mirror", read_mirror, false},
         {"Network", read_network, false},
         {"InternalNetwork", read_internal_network, false},
         {"Publish", read_publish, false},
@@ -288,6 +304,8 @@ const char *unit_network_key(const UnitRequirements *requirements) {
 const char *unit_application_key(const UnitRequirements *requirements) {
         if (requirements->copying.recover_after > 0)
                 return "RecoverAfter=";
+        if (requirements->copying.mirror > 0)
+                return "Mirror=";
         if (requirements->uses_store)
                 return "Store=";
         if (unit_network_key(requirements))
@@ -322,6 +340,8 @@ const char *unit_new_form(const UnitRequirements *requirements) {
 }
 
 const char *unit_newest_key(const UnitRequirements *requirements) {
+        if (requirements->copying.mirror > 0)
+                return "Mirror=";
         if (requirements->has_same_data)
                 return "SameData=";
         for (size_t i = 0; i < requirements->networking.n_roles; i++)

@@ -42,6 +42,9 @@ typedef enum UnitCopyTime {
         UNIT_RECOVER_AFTER,
 } UnitCopyTime;
 
+/* Parses a value of Mirror=, checks its range, and rounds it up to whole mebibytes. -EINVAL. */
+int unit_mirror_size_parse(const char *text, uint64_t *ret, Error *error);
+
 /* Parses a value of CopyEvery=, CopyKeep=, CopyPause= or RecoverAfter=, and checks its range. -EINVAL. */
 int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error);
 /* Checks one value of MachineName= or CopyTo=. -EINVAL. */

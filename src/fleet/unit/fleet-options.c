@@ -74,6 +74,7 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
         to->copying.keep = from->copying.keep;
         to->copying.pause = from->copying.pause;
         to->copying.recover_after = from->copying.recover_after;
+        to->copying.mirror = from->copying.mirror;
         to->ports = from->n_ports ? calloc(from->n_ports, sizeof(*to->ports)) : NULL;
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
@@ -306,6 +307,7 @@ static const KeySpellings spellings_copy_pause = {{"CopyPause"}};
 static const KeySpellings spellings_copy_to = {{"CopyTo"}};
 static const KeySpellings spellings_copy_before = {{"CopyBefore"}};
 static const KeySpellings spellings_recover_after = {{"RecoverAfter"}};
+static const KeySpellings spellings_mirror = {{"Mirror"}};
 static const KeySpellings spellings_network = {{"Network"}};
 static const KeySpellings spellings_internal = {{"InternalNetwork"}};
 static const KeySpellings spellings_publish = {{"Publish"}};
@@ -325,7 +327,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_copy_every,     &spellings_copy_to,   &spellings_copy_keep,     &spellings_copy_pause,
         &spellings_copy_before,    &spellings_network,   &spellings_internal,      &spellings_publish,
         &spellings_path,           &spellings_redirect,  &spellings_recover_after, &spellings_role,
-        &spellings_store,          &spellings_same_data, &spellings_status_role,
+        &spellings_store,          &spellings_same_data, &spellings_status_role,   &spellings_mirror,
 };
 
 bool unit_requirement_is_known(const char *key) {

@@ -37,9 +37,12 @@ typedef struct UnitCopying {
         StringList to;           /* CopyTo=: host names, as in MachineName= */
         char *before;            /* CopyBefore=: a command for /bin/sh; NULL: none */
         Usec recover_after;      /* RecoverAfter=; 0: a person recovers the data */
+        uint64_t mirror;         /* Mirror=, in bytes; 0: not said */
 } UnitCopying;
 
 #define UNIT_RECOVER_AFTER_MIN (20 * USEC_PER_SEC)
+#define UNIT_MIRROR_MIN ((uint64_t)512 << 20)
+#define UNIT_MIRROR_MAX ((uint64_t)4 << 40)
 #define UNIT_COPY_KEEP_DEFAULT (7 * 24 * 3600 * USEC_PER_SEC)
 #define UNIT_COPY_PAUSE_DEFAULT (10 * USEC_PER_SEC)
 

@@ -119,3 +119,13 @@ int unit_check_guarded(const UnitFile *file, const char *name, const UnitRequire
                                  "container with --network cluster:%%n");
         return check_mounts(file, requirements, error);
 }
+
+int unit_check_mirrored(const UnitRequirements *requirements, Error *error) {
+        if (requirements->copying.recover_after == 0)
+                return error_set(error, -EINVAL, "Mirror= needs RecoverAfter=, which says when the partner takes over");
+        for (size_t i = 0; i < requirements->volumes.length; i++)
+                if (volume_is_path(requirements->volumes.items[i]))
+                        return error_set(error, -EINVAL, "Mirror= covers only named volumes, and not the path %.200s",
+                                         requirements->volumes.items[i]);
+        return 0;
+}

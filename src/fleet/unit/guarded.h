@@ -9,3 +9,6 @@ static inline bool unit_needs_fence(const char *name) {
 
 /* For a unit with RecoverAfter=. -EINVAL with the reason; -ENOMEM. */
 int unit_check_guarded(const UnitFile *file, const char *name, const UnitRequirements *requirements, Error *error);
+
+/* For a unit with Mirror=. -EINVAL with the reason. */
+int unit_check_mirrored(const UnitRequirements *requirements, Error *error);

@@ -182,6 +182,8 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
         if (requirements->health_check && str_starts_with(requirements->health_check, "container:") &&
             health_check_parse(requirements->health_check, &check, error) < 0)
                 return error_prefix(error, -EINVAL, "HealthCheck=%.200s", requirements->health_check);
+        if (requirements->copying.mirror > 0 && unit_check_mirrored(requirements, error) < 0)
+                return -EINVAL;
         if (requirements->copying.recover_after > 0) {
                 const int r = unit_check_guarded(file, name, requirements, error);
 
