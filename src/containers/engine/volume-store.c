@@ -39,10 +39,16 @@ bool volume_exists(const char *state_dir, const char *name) {
         return look(state_dir, name, &info) >= 0;
 }
 
+static bool is_mirrored(const char *state_dir, const char *name) {
+        _cleanup_free_ char *path = volume_path(state_dir, name, "/" VOLUME_MIRROR_FILE);
+
+        return path && access(path, F_OK) == 0;
+}
+
 bool volume_is_home(const char *state_dir, const char *name) {
         _cleanup_free_ char *path = volume_path(state_dir, name, "/" VOLUME_GENERATION_FILE);
 
-        return !path || access(path, F_OK) == 0;
+        return !path || access(path, F_OK) == 0 || is_mirrored(state_dir, name);
 }
 
 bool volume_has_old_data(const char *state_dir, const char *name) {
@@ -218,6 +224,9 @@ static int take_name(const char *state_dir, const char *name, Outgoing *outgoing
         to = str_printf("%s/volumes/" OUTGOING "%016llx", state_dir, (unsigned long long)number);
         if (!from || !to)
                 return -ENOMEM;
+        if (is_mirrored(state_dir, name))
+                return error_set(error, -EBUSY,
+                                 "remove %s: the volume is mirrored; \"faering volume remove\" deletes it", name);
         if (rename(from, to) < 0)
                 return error_set_errno(error, -errno, "cannot remove the volume %s", name);
         return string_list_take(&outgoing->paths, take_ptr(to));
