@@ -258,10 +258,39 @@ static int look_for_path(const LocalVolumes *volumes, const char *path, VolumeFi
         return look.r < 0 ? error_set(error, look.r, "%s", look.error.text) : 0;
 }
 
+static bool is_mount_point(const char *path) {
+        struct statx info;
+
+        return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &info) == 0 && info.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+bool local_volumes_is_mirrored(const LocalVolumes *volumes, const char *name) {
+        _cleanup_free_ char *note = volume_is_path(name) ? NULL : beside(volumes, name, VOLUME_MIRROR_FILE);
+
+        return note && access(note, F_OK) == 0;
+}
+
+bool local_volumes_has_own_disk(const LocalVolumes *volumes, const char *name) {
+        _cleanup_free_ char *files = local_volumes_files(volumes, name);
+
+        return files && is_mount_point(files) && !local_volumes_is_mirrored(volumes, name);
+}
+
+/* A daemon asks about a mirrored volume only if the store lacks its mirror. The files may be frozen. */
 static int look_for_name(const LocalVolumes *volumes, const char *name, VolumeFinding *found, Error *error) {
         _cleanup_free_ char *files = local_volumes_files(volumes, name);
-        int r = files ? look_at_files(files, found, error) : out_of_memory(error);
+        const bool is_mirrored = local_volumes_is_mirrored(volumes, name);
+        int r;
 
+        if (!files)
+                return out_of_memory(error);
+        if (is_mirrored && volumes->must_not_hang)
+                return error_set(
+                        error, -EXDEV,
+                        "its files are in a mirror that the store does not list for it; see docs/formats/mirrors.md");
+        if (is_mirrored && !is_mount_point(files))
+                return 0;
+        r = look_at_files(files, found, error);
         if (r < 0 || found->content == VOLUME_NOTHING)
                 return r;
         r = look_beside(volumes, name, found, error);

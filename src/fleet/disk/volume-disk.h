@@ -25,5 +25,11 @@ int local_volumes_make(const LocalVolumes *volumes, const char *name, Error *err
 int local_volumes_expect(const LocalVolumes *volumes, const char *name, uint64_t generation, bool whole, Error *error);
 void local_volumes_expect_nothing(const char *files);
 
+/* Whether its _data is where a mirror is mounted, now or whenever this machine is the home. */
+bool local_volumes_is_mirrored(const LocalVolumes *volumes, const char *name);
+
+/* Whether something else is mounted there. */
+bool local_volumes_has_own_disk(const LocalVolumes *volumes, const char *name);
+
 /* Whether it is a named volume whose files the container engine mounts from elsewhere. */
 bool local_volumes_has_driver(const LocalVolumes *volumes, const char *name);

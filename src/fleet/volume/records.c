@@ -9,7 +9,7 @@
 #include "base/json-write.h"
 #include "base/json.h"
 
-enum { RECORD_FORMAT = 2 };
+enum { RECORD_FORMAT = 2, MIRRORED_FORMAT = 3 };
 
 static const char *const state_names[] = {
         [VOLUME_OPEN] = "open",         [VOLUME_RELEASED] = "released", [VOLUME_CREATING] = "creating",
@@ -42,12 +42,12 @@ static unsigned format_of(VolumeState state, uint64_t generation) {
         return state >= VOLUME_FILLING || (state == VOLUME_OPEN && generation > 0) ? RECORD_FORMAT : 1;
 }
 
-int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to) {
+static int write_record(const char *name, const VolumeRecord *record, unsigned format, Buffer *to) {
         JsonWriter json = json_writer(to);
 
         assert(record->state < ARRAY_SIZE(state_names));
         json_begin_object(&json);
-        json_field_u64(&json, "format", format_of(record->state, record->generation));
+        json_field_u64(&json, "format", format);
         json_field_string(&json, "name", name);
         json_field_string(&json, "machine", record->machine);
         json_field_string(&json, "state", state_names[record->state]);
@@ -57,12 +57,20 @@ int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to
         return buffer_failed(to);
 }
 
+int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to) {
+        return write_record(name, record, format_of(record->state, record->generation), to);
+}
+
+int volume_record_write_mirrored(const char *name, const VolumeRecord *record, Buffer *to) {
+        return write_record(name, record, MIRRORED_FORMAT, to);
+}
+
 static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
         size_t state = json_word(object, "state", state_names, ARRAY_SIZE(state_names));
         bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED || state == VOLUME_REMOVED;
         const json_int_t format = json_int(object, "format");
 
-        if (format > RECORD_FORMAT)
+        if (format > MIRRORED_FORMAT)
                 return VOLUME_NEWER;
         if (state == ARRAY_SIZE(state_names) ||
             !read_number(object, "generation", VOLUME_GENERATION_MAX, ret_generation) ||

@@ -110,6 +110,8 @@ void census_deinit(Census *census);
 
 /* These append, and return 0 or -ENOMEM. */
 int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to);
+/* In a format that version 0.4.0 leaves alone. It would recover such a volume from an old copy. */
+int volume_record_write_mirrored(const char *name, const VolumeRecord *record, Buffer *to);
 int volume_report_write(const VolumeReport *report, Buffer *to);
 int census_write(const Census *census, Buffer *to);
 
