@@ -2,6 +2,8 @@
  * Reads /proc/drbd of DRBD 8.4, which never waits for a disk or for the network. A device has a line such as
  *
  *      7: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s---F-
+ *
+ * During a resynchronisation, one of the next lines has "sync'ed: 12.5%".
  */
 #include "fleet/pair/device.h"
 
@@ -66,6 +68,25 @@ static int parse_words(const char *line, DrbdState *ret) {
         return 0;
 }
 
+/* `rest` follows the device's line. */
+static unsigned parse_percent(Slice rest) {
+        static const char label[] = "sync'ed:";
+        Slice line, number;
+        uint64_t percent;
+
+        while (rest.data && slice_split(&rest, '\n', &line) && !memmem(line.data, line.length, " cs:", 4)) {
+                const char *at = memmem(line.data, line.length, label, strlen(label));
+
+                if (!at)
+                        continue;
+                at += strlen(label);
+                line = (Slice){at, (size_t)(line.data + line.length - at)};
+                if (slice_split(&line, '.', &number) && str_parse_u64(slice_trim(number), 100, &percent) >= 0)
+                        return (unsigned)percent;
+        }
+        return 0;
+}
+
 int drbd_state_parse(Slice text, unsigned minor, DrbdState *ret) {
         Slice line;
 
@@ -82,7 +103,10 @@ int drbd_state_parse(Slice text, unsigned minor, DrbdState *ret) {
                         return -EBADMSG;
                 memcpy(words, line.data, line.length);
                 words[line.length] = '\0';
-                return parse_words(words, ret);
+                if (parse_words(words, ret) < 0)
+                        return -EBADMSG;
+                ret->percent = parse_percent(text);
+                return 0;
         }
         *ret = (DrbdState){0};
         return 0;

@@ -45,14 +45,27 @@ typedef struct DrbdState {
         PairRole role, peer_role;
         PairLink link;
         PairDisk disk, peer_disk;
-        bool is_frozen; /* all reads and writes wait */
+        bool is_frozen;   /* all reads and writes wait */
+        unsigned percent; /* of a resynchronisation that is under way */
 } DrbdState;
+
+/* How far a machine's volumes follow the record. Each member is one above the record's; 0: not since the boot. */
+typedef struct PairProgress {
+        uint64_t switched, swept;
+} PairProgress;
 
 typedef struct PairDevice {
         DrbdState drbd;
         char attachment[PAIR_TEXT_SIZE]; /* a random text that is new at each attach; "": there is none */
-        uint64_t mounted;                /* the generation as which all volumes are mounted; 0: they are not */
+        uint64_t mounted;                /* the record's generation when it was mounted; 0: it is not */
         bool has_files;
+        bool has_arrivals;  /* a transfer has brought volumes here that leave the pair */
+        uint64_t since;     /* the membership that the files are of; 0: there are none, or they cannot be read */
+        uint64_t file_size; /* of the data file, as far as DRBD can use it */
+        uint64_t size;      /* of DRBD's device */
+        uint64_t filled;    /* the size of the device that the mounted file system was last grown to */
+        uint64_t used;      /* of that file system */
+        PairProgress progress;
         bool is_aborting; /* some process runs PAIR_JOB_ABORT */
 } PairDevice;
 

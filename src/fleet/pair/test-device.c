@@ -28,7 +28,9 @@ static void test_each_device_has_its_own_line(_unused_ void **unused) {
 
         assert_true(state.role == PAIR_ROLE_PRIMARY && state.peer_role == PAIR_ROLE_NONE && state.is_frozen);
         assert_true(state.link == PAIR_LINK_SEARCHING && state.peer_disk == PAIR_DISK_UNKNOWN);
+        assert_int_equal(state.percent, 0);
         state = parse(text, 70);
+        assert_int_equal(state.percent, 1);
         assert_true(state.link == PAIR_LINK_TARGET && state.disk == PAIR_DISK_INCONSISTENT && !state.is_frozen);
         assert_int_equal(parse(text, 0).role, PAIR_ROLE_NONE);
         assert_int_equal(parse("", 0).role, PAIR_ROLE_NONE);

@@ -9,11 +9,14 @@
 
 #include "base/json.h"
 #include "fleet/pair/record.h"
+#include "fleet/pair/report.h"
 
 static const char sample[] =
         "{\"format\":1,\"state\":\"paired\",\"epoch\":\"\",\"generation\":3,\"size\":21474836480,\"minor\":0,"
-        "\"secret\":\"S\",\"home\":{\"machine\":\"A\",\"attachment\":\"a1\"},"
-        "\"partner\":{\"machine\":\"B\",\"attachment\":\"b1\"},\"volumes\":[\"shop_db\"]}";
+        "\"secret\":\"S\",\"home\":{\"machine\":\"A\",\"attachment\":\"a1\",\"since\":1},"
+        "\"partner\":{\"machine\":\"B\",\"attachment\":\"b1\",\"since\":1},\"successor\":\"\",\"handover\":\"\","
+        "\"spared\":0,\"volumes\":[{\"name\":\"shop_db\",\"folder\":2,\"replaced\":1}],\"switched\":2,"
+        "\"obsolete\":[],\"swept\":2,\"subject\":\"shop_db\"}";
 
 static void test_sample_is_read_and_written_the_same(_unused_ void **unused) {
         _cleanup_pair_record_ PairRecord record = {0};
@@ -48,9 +51,15 @@ static void test_damaged_and_newer_records_have_no_members(_unused_ void **unuse
         assert_int_equal(read_with("minor", "-1", 1), PAIR_UNREADABLE);
         assert_int_equal(read_with("generation", "0", 1), PAIR_UNREADABLE);
         assert_int_equal(read_with("secret", "\"\"", 1), PAIR_UNREADABLE);
-        assert_int_equal(read_with("partner", "{\"machine\":\"A\"}", 1), PAIR_UNREADABLE);
-        assert_int_equal(read_with("volumes", "[\"shop_db\",\"../etc\",\"/srv\"]", 1), PAIR_UNREADABLE);
-        assert_int_equal(read_with("volumes", "[]", 0), PAIR_UNREADABLE);
+        assert_int_equal(read_with("partner", "{\"machine\":\"A\",\"since\":1}", 1), PAIR_UNREADABLE);
+        assert_int_equal(read_with("partner", "{\"machine\":\"B\"}", 1), PAIR_UNREADABLE);
+        assert_int_equal(
+                read_with("volumes", "[{\"name\":\"db\",\"folder\":1},{\"name\":\"../etc\"},{\"name\":\"/srv\"}]", 1),
+                PAIR_UNREADABLE);
+        assert_int_equal(read_with("obsolete", "[{\"name\":\"../etc\",\"folder\":1}]", 1), PAIR_UNREADABLE);
+        assert_int_equal(read_with("switched", "1", 1), PAIR_UNREADABLE);
+        assert_int_equal(read_with("handover", "\"later\"", 1), PAIR_UNREADABLE);
+        assert_int_equal(read_with("state", "\"ended\"", 1), PAIR_UNREADABLE);
 }
 
 static void test_names_cannot_leave_their_folder(_unused_ void **unused) {
@@ -66,7 +75,7 @@ static void test_report_of_a_later_format_counts_as_none(_unused_ void **unused)
         PairReport report;
 
         assert_int_equal(pair_report_read("{\"format\":1,\"attachment\":\"a1\",\"ahead\":true}", &report), 0);
-        assert_true(pair_report_equals(&report, &(PairReport){.attachment = "a1", .is_ahead = true}));
+        assert_true(pair_report_equals(&report, &(PairReport){.standing = {.attachment = "a1", .is_ahead = true}}));
         assert_int_equal(pair_report_read("{\"format\":2,\"attachment\":\"\"}", &report), -EBADMSG);
 }
 
