@@ -124,12 +124,12 @@ static int give_home(Engine *engine, const Picture *picture, const char *name, M
 /* The record of a pair decides where its volumes are. They still settle only when the former home has fallen silent. */
 static VolumeVerdict judge_mirrored(const VolumeCase *volume, const PairRecord *pair) {
         const bool has_home = pair->state == PAIR_ALONE || pair->state == PAIR_PAIRED;
+        const uint64_t generation = pair_volume_generation(pair, pair_volumes_find(&pair->volumes, volume->name));
 
         if (!has_home || !str_equals(pair->epoch, volume->epoch))
                 return (VolumeVerdict){.kind = VERDICT_ASKING};
-        if (volume->record->state != VOLUME_NEWER && volume->record->generation < pair->generation)
-                return (VolumeVerdict){VERDICT_WRITE,
-                                       {VOLUME_ADOPTING, pair->home.machine, pair->generation, volume->epoch}};
+        if (volume->record->state != VOLUME_NEWER && volume->record->generation < generation)
+                return (VolumeVerdict){VERDICT_WRITE, {VOLUME_ADOPTING, pair->home.machine, generation, volume->epoch}};
         return volume_home(volume->record, volume->epoch) ? volume_judge(volume)
                                                           : (VolumeVerdict){.kind = VERDICT_ASKING};
 }

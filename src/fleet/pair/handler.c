@@ -83,6 +83,10 @@ static void on_record(void *userdata, const StoreReply *reply) {
                 finish(handler, PAIR_ANSWER_NO, objection);
                 return;
         }
+        if (record.handover == PAIR_HANDOVER_NOW) {
+                finish(handler, PAIR_ANSWER_OPEN, "the partner is to take over");
+                return;
+        }
         next = pair_record_alone(&record, &device);
         if (pair_record_write(&next, &value) < 0 || !buffer_string(&value)) {
                 finish(handler, PAIR_ANSWER_OPEN, "it is out of memory");

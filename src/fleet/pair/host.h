@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "fleet/pair/jobs.h"
 #include "fleet/pair/record.h"
+#include "fleet/pair/report.h"
 
 typedef struct PairHost PairHost;
 
@@ -28,5 +29,9 @@ struct PairHost {
         /* `ended` is called once, never from within, unless the host is closed. A job dies with the daemon. */
         int (*start)(PairHost *host, const PairOrder *order, PairJobEnded ended, void *userdata, Error *error);
 
+        /* Never waits either. -EAGAIN: the disk has not answered. */
+        int (*offer)(PairHost *host, PairOffer *ret);
+
+        void (*draw_secret)(PairHost *host, char ret[static PAIR_TEXT_SIZE]);
         WallUsec (*wall)(PairHost *host);
 };

@@ -18,4 +18,11 @@ const PairJobPlan pair_jobs[PAIR_JOBS] = {
                             {PAIR_ACT_HIDE, PAIR_ACT_KILL, PAIR_ACT_DISCONNECT, PAIR_ACT_THAW, PAIR_ACT_KILL,
                              PAIR_ACT_UNMOUNT, PAIR_ACT_DEMOTE}},
         [PAIR_JOB_DETACH] = {"detach", {PAIR_ACT_DISCONNECT, PAIR_ACT_DETACH}},
+        [PAIR_JOB_ARRANGE] = {"arrange", {PAIR_ACT_ARRANGE}},
+        [PAIR_JOB_SWEEP] = {"sweep", {PAIR_ACT_SWEEP}},
+        [PAIR_JOB_ENLARGE] = {"enlarge", {PAIR_ACT_ENLARGE}},
+        [PAIR_JOB_RESIZE] = {"resize", {PAIR_ACT_RESIZE}},
+        [PAIR_JOB_FILL] = {"fill", {PAIR_ACT_FILL}},
+        [PAIR_JOB_SEIZE] = {"seize", {PAIR_ACT_SEIZE}},
+        [PAIR_JOB_GIVE_UP] = {"give-up", {PAIR_ACT_ARRANGE, PAIR_ACT_SWEEP, PAIR_ACT_GIVE_UP}},
 };

@@ -23,6 +23,13 @@ typedef enum PairAct {
         PAIR_ACT_UNMOUNT,
         PAIR_ACT_DEMOTE,
         PAIR_ACT_DETACH,
+        PAIR_ACT_ARRANGE, /* makes the machine's volumes follow the record's list */
+        PAIR_ACT_SWEEP,   /* deletes the data that changes of that list have left behind */
+        PAIR_ACT_ENLARGE, /* the data file */
+        PAIR_ACT_RESIZE,  /* the device, on both machines */
+        PAIR_ACT_FILL,    /* grows the file system to the device's size */
+        PAIR_ACT_SEIZE,   /* declares the disk up to date, as a person has decided */
+        PAIR_ACT_GIVE_UP, /* deletes the files, or sets them aside if the record spares them */
         PAIR_ACTS,
 } PairAct;
 
@@ -38,6 +45,13 @@ typedef enum PairJob {
         PAIR_JOB_RELEASE, /* demotes a home whose units have stopped */
         PAIR_JOB_ABORT,   /* demotes one in any state. It may run beside another job, which it then unblocks */
         PAIR_JOB_DETACH,
+        PAIR_JOB_ARRANGE,
+        PAIR_JOB_SWEEP,
+        PAIR_JOB_ENLARGE,
+        PAIR_JOB_RESIZE,
+        PAIR_JOB_FILL,
+        PAIR_JOB_SEIZE,
+        PAIR_JOB_GIVE_UP,
         PAIR_JOBS,
 } PairJob;
 

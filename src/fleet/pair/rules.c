@@ -39,11 +39,13 @@ PairRecord pair_record_alone(const PairRecord *record, const PairDevice *device)
         next.state = PAIR_ALONE;
         TEXT_COPY(next.home.attachment, device->attachment);
         next.partner.attachment[0] = '\0';
+        next.handover = PAIR_HANDOVER_NONE;
         return next;
 }
 
 static bool has_lost_attachment(const PairReport *report, const PairMember *member) {
-        return report && (!*report->attachment || !str_equals(report->attachment, member->attachment));
+        return report &&
+               (!*report->standing.attachment || !str_equals(report->standing.attachment, member->attachment));
 }
 
 /* DRBD has compared both disks, and this one lacks nothing. A peer without a disk tells nothing, and a Primary writes on. */
@@ -71,6 +73,8 @@ static bool may_go_on(const PairCase *pair) {
 static PairStep decide_for_idle_home(const PairCase *pair) {
         const PairRecord *record = pair->record;
 
+        if (record->handover != PAIR_HANDOVER_NONE) /* the engine takes that back unless the partner is quick */
+                return stay();
         if (may_go_on(pair) && pair->device.drbd.peer_role != PAIR_ROLE_PRIMARY)
                 return swap(pair_record_alone(record, &pair->device), PAIR_JOB_PROMOTE, NULL);
         if (pair->device.drbd.link != PAIR_LINK_STANDALONE)
@@ -82,19 +86,37 @@ static PairStep decide_for_idle_home(const PairCase *pair) {
 }
 
 static PairStep pair_up(const PairCase *pair) {
-        const PairReport *own = pair->own_report, *peer = pair->peer_report;
+        const PairStanding *peer = pair->peer_report ? &pair->peer_report->standing : NULL;
+        const PairReport *own = pair->own_report;
         const PairReport current = pair_describe(pair);
         PairRecord next = *pair->record;
 
-        if (!peer || !peer->is_in_step)
+        if (!peer || !peer->is_in_step || peer->since < next.partner.since)
                 return stay();
         if (next.state == PAIR_PAIRED && str_equals(next.partner.attachment, peer->attachment))
                 return stay();
-        if (!own || !pair_report_equals(own, &current)) /* the partner would act on the older one */
+        if (!own ||
+            !pair_standing_equals(&own->standing, &current.standing)) /* the partner would act on the older one */
                 return stay();
         next.state = PAIR_PAIRED;
         TEXT_COPY(next.partner.attachment, peer->attachment);
         return swap(next, PAIR_JOB_NONE, "the partner has all writes");
+}
+
+/* Only an intact home may do this. Any other would later take the blank successor for a meeting. */
+static PairStep change_partner(const PairCase *pair) {
+        PairRecord next = pair_record_alone(pair->record, &pair->device);
+
+        if (pair->device.drbd.link != PAIR_LINK_STANDALONE)
+                return swap(next, PAIR_JOB_DISCONNECT, NULL);
+        TEXT_COPY(next.partner.machine, next.successor);
+        next.partner.since = max_of(next.home.since, next.partner.since) + 1;
+        next.successor[0] = '\0';
+        return swap(next, PAIR_JOB_NONE, "it gets a new partner");
+}
+
+static bool has_successor(const PairRecord *record) {
+        return *record->successor && !str_equals(record->successor, record->home.machine);
 }
 
 static PairStep decide_for_working_home(const PairCase *pair) {
@@ -110,6 +132,8 @@ static PairStep decide_for_working_home(const PairCase *pair) {
                 return stay();
         if (!is_intact)
                 return run(PAIR_JOB_ABORT, "its disk on this machine has failed");
+        if (has_successor(pair->record) && !drbd->is_frozen)
+                return change_partner(pair);
         if (is_replicated)
                 return pair_up(pair);
         if (drbd->is_frozen) /* the handler decides */
@@ -124,14 +148,18 @@ static PairStep decide_for_working_home(const PairCase *pair) {
 
 static PairStep take_over(const PairCase *pair) {
         PairRecord next = *pair->record;
+        PairStep step;
 
         /* While it is connected, the home may confirm writes that this machine's disk fails to take. */
         if (pair->device.drbd.link != PAIR_LINK_STANDALONE)
                 return run(PAIR_JOB_DISCONNECT, NULL);
         next.home = pair->record->partner;
         next.partner = pair->record->home;
-        next.generation++;
-        return swap(pair_record_alone(&next, &pair->device), PAIR_JOB_PROMOTE, "this machine takes over");
+        next.successor[0] = '\0';
+        next.generation = pair_next_generation(pair->record);
+        step = swap(pair_record_alone(&next, &pair->device), PAIR_JOB_PROMOTE, "this machine takes over");
+        step.takes_over = true;
+        return step;
 }
 
 /*
@@ -139,14 +167,22 @@ static PairStep take_over(const PairCase *pair) {
  * its disk's cache. One that has gone on alone cannot, and neither can one that has attached its disk again.
  */
 static bool will_compare_disks(const PairReport *report, const PairMember *home) {
-        return report && *report->attachment && (report->is_ahead || has_lost_attachment(report, home));
+        return report && *report->standing.attachment &&
+               (report->standing.is_ahead || has_lost_attachment(report, home));
+}
+
+static bool is_handed_over(const PairCase *pair) {
+        if (pair->record->handover == PAIR_HANDOVER_GENTLE)
+                return pair->device.drbd.peer_role != PAIR_ROLE_PRIMARY;
+        return pair->record->handover == PAIR_HANDOVER_NOW;
 }
 
 static PairStep decide_for_partner(const PairCase *pair) {
         const PairRecord *record = pair->record;
         const bool is_intact = record->state == PAIR_PAIRED && pair_member_is_intact(&record->partner, &pair->device);
 
-        if (is_intact && (pair->home_is_lost || has_lost_attachment(pair->peer_report, &record->home)))
+        if (is_intact &&
+            (pair->home_is_lost || is_handed_over(pair) || has_lost_attachment(pair->peer_report, &record->home)))
                 return take_over(pair);
         if (pair->device.drbd.link != PAIR_LINK_STANDALONE)
                 return stay();
@@ -166,44 +202,93 @@ static PairStep decide_in_new_epoch(const PairCase *pair, bool is_home) {
         if (!is_home || !pair->is_undisputed || !has_met(&pair->device.drbd))
                 return stay();
         TEXT_COPY(next.epoch, pair->epoch);
-        next.generation = max_of(next.generation + 1, pair->wall_msec); /* above those that the store has forgotten */
+        next.generation =
+                max_of(pair_next_generation(&next), pair->wall_msec); /* above those that the store has forgotten */
         return swap(next, PAIR_JOB_PROMOTE, "both machines have met since the store was restored");
 }
 
 /* A blank partner would pass for a meeting, so it is made only while the home alone counts. */
 static PairStep bring_up(const PairCase *pair, bool is_home) {
+        PairRecord next = *pair->record;
+
         if (pair->device.has_files)
                 return run(PAIR_JOB_ATTACH, NULL);
         if (!str_equals(pair->record->epoch, pair->epoch))
                 return stay();
-        if (pair->record->state == (is_home ? PAIR_FILLING : PAIR_ALONE))
-                return run_if_current(pair, is_home ? PAIR_JOB_CREATE_FIRST : PAIR_JOB_CREATE_BLANK);
+        if (pair->record->state != (is_home ? PAIR_FILLING : PAIR_ALONE))
+                return stay();
+        if (!is_home)
+                return run_if_current(pair, PAIR_JOB_CREATE_BLANK);
+        TEXT_COPY(next.secret, pair->secret);
+        return swap(next, PAIR_JOB_CREATE_FIRST, NULL);
+}
+
+/*
+ * The files are of an earlier membership. On the home, that means that a person has chosen them. A partner gives them up
+ * only while its home is there, since they may be the best that is left.
+ */
+static PairStep decide_for_earlier_files(const PairCase *pair, bool is_home) {
+        const PairReport *home = pair->peer_report;
+
+        if (pair->device.drbd.role != PAIR_ROLE_NONE)
+                return run(PAIR_JOB_DETACH, NULL);
+        if (pair->device.since == 0 || pair->record->state != PAIR_ALONE ||
+            !str_equals(pair->record->epoch, pair->epoch))
+                return stay();
+        if (is_home)
+                return swap(*pair->record, PAIR_JOB_SEIZE, "a person has chosen the data on this machine");
+        if (pair->home_is_lost || !home || !home->is_whole || home->standing.since < pair->record->home.since)
+                return stay();
+        return run_if_current(pair, PAIR_JOB_GIVE_UP);
+}
+
+/* A former partner keeps its files until its successor has all writes. */
+static PairStep decide_for_outsider(const PairCase *pair) {
+        const PairRecord *record = pair->record;
+
+        if (pair->device.drbd.role != PAIR_ROLE_NONE)
+                return run(PAIR_JOB_DETACH, NULL);
+        if (pair->is_leaving)
+                return stay();
+        if (record->state == PAIR_ENDED)
+                return run(pair->device.has_files || pair->device.has_arrivals ? PAIR_JOB_GIVE_UP : PAIR_JOB_NONE,
+                           NULL);
+        if (record->state == PAIR_PAIRED && str_equals(record->epoch, pair->epoch) && pair->device.since > 0)
+                return run_if_current(pair, PAIR_JOB_GIVE_UP);
         return stay();
 }
 
 static PairStep decide_for_primary(const PairCase *pair, bool is_home) {
+        const bool is_free = !pair->is_in_use && !pair->device.drbd.is_frozen;
+
         if (pair->frozen_for >= PAIR_FROZEN_MAX_FOR_FLEET)
                 return run(PAIR_JOB_ABORT, "it has been frozen for too long");
+        if (pair->record->state == PAIR_ENDED)
+                return run(PAIR_JOB_ABORT, NULL);
         if (!is_home)
                 return run(PAIR_JOB_ABORT, "another machine has taken over");
+        if (pair->record->handover == PAIR_HANDOVER_GENTLE && is_free && pair->device.mounted > 0)
+                return run(PAIR_JOB_RELEASE, "this machine hands over");
         if (!pair->is_leaving && str_equals(pair->record->epoch, pair->epoch))
                 return decide_for_working_home(pair);
-        if (pair->is_in_use || pair->device.drbd.is_frozen)
+        if (!is_free)
                 return stay();
         return run(pair->device.mounted > 0 ? PAIR_JOB_RELEASE : PAIR_JOB_ABORT, NULL);
 }
 
 PairStep pair_decide(const PairCase *pair) {
         const DrbdState *drbd = &pair->device.drbd;
-        const bool is_member = pair_record_peer(pair->record, pair->machine);
-        const bool is_home = is_member && str_equals(pair->record->home.machine, pair->machine);
+        const PairMember *self = pair_record_member(pair->record, pair->machine);
+        const bool is_home = self == &pair->record->home;
 
-        if (pair->device.is_aborting || pair->record->state > PAIR_PAIRED)
+        if (pair->device.is_aborting || !pair_record_is_readable(pair->record))
                 return stay();
         if (drbd->role == PAIR_ROLE_PRIMARY)
                 return decide_for_primary(pair, is_home);
-        if (!is_member || pair->is_leaving)
-                return run(drbd->role == PAIR_ROLE_NONE ? PAIR_JOB_NONE : PAIR_JOB_DETACH, NULL);
+        if (!self || pair->is_leaving)
+                return decide_for_outsider(pair);
+        if (pair->device.has_files && pair->device.since < self->since)
+                return decide_for_earlier_files(pair, is_home);
         if (drbd->role == PAIR_ROLE_NONE)
                 return bring_up(pair, is_home);
         if (drbd->disk == PAIR_DISK_NONE || !*pair->device.attachment)
@@ -211,18 +296,4 @@ PairStep pair_decide(const PairCase *pair) {
         if (!str_equals(pair->record->epoch, pair->epoch))
                 return decide_in_new_epoch(pair, is_home);
         return is_home ? decide_for_idle_home(pair) : decide_for_partner(pair);
-}
-
-/* The home's view of the connection may be seconds old, and from before this attachment, so it also needs `is_in_step`. */
-PairReport pair_describe(const PairCase *pair) {
-        const DrbdState *drbd = &pair->device.drbd;
-        PairReport report = {0};
-
-        if (drbd->disk == PAIR_DISK_NONE)
-                return report;
-        TEXT_COPY(report.attachment, pair->device.attachment);
-        report.is_in_step = drbd->link == PAIR_LINK_CONNECTED && drbd->disk == PAIR_DISK_UP_TO_DATE &&
-                            drbd->peer_role == PAIR_ROLE_PRIMARY;
-        report.is_ahead = drbd->peer_disk == PAIR_DISK_INCONSISTENT || drbd->peer_disk == PAIR_DISK_OUTDATED;
-        return report;
 }

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "fleet/pair/jobs.h"
 #include "fleet/pair/record.h"
+#include "fleet/pair/report.h"
 
 /* A device that is frozen slows its whole machine, so the handler gives up after this time. The lease of its units has
  * ended by then. fleet steps in a little later, in case the handler has died. */
@@ -25,6 +26,7 @@ typedef struct PairCase {
         bool is_in_use;     /* units here may still use one of the volumes */
         bool is_undisputed; /* in this epoch all machines have answered, and no third one has files of the pair */
         uint64_t wall_msec;
+        char secret[PAIR_TEXT_SIZE]; /* a fresh one, while the record is PAIR_FILLING */
 } PairCase;
 
 typedef struct PairStep {
@@ -32,11 +34,15 @@ typedef struct PairStep {
         PairRecord next; /* borrows from the case */
         PairJob job;
         const char *news; /* for the log; NULL: the step is not worth a line */
+        bool takes_over;
 } PairStep;
 
 PairStep pair_decide(const PairCase *pair);
 
-/* What this machine is to tell the other. */
+/* The work on volumes and sizes, which may wait while pair_decide() has a step. */
+PairJob pair_decide_upkeep(const PairCase *pair);
+
+/* What this machine is to tell, as far as its device shows. */
 PairReport pair_describe(const PairCase *pair);
 
 /* Whether the device is the one that the record knows as that member, and so has all confirmed writes. */

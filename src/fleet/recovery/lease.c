@@ -26,7 +26,9 @@ bool lease_is_being_recovered(const Registry *registry, const RegistryVolume *vo
 
 /* After a takeover the volumes' records follow one by one, and each settles when the former home has fallen silent. */
 static bool has_settled_with(const PairRecord *pair, const RegistryMachine *self, const RegistryVolume *volume) {
-        return str_equals(pair->home.machine, self->id) && volume->record.generation == pair->generation &&
+        return str_equals(pair->home.machine, self->id) &&
+               volume->record.generation ==
+                       pair_volume_generation(pair, pair_volumes_find(&pair->volumes, volume->name)) &&
                volume->record.state != VOLUME_ADOPTING;
 }
 

@@ -54,6 +54,7 @@ static void machine_free(RegistryMachine *machine) {
         machine_clear_states(machine);
         mirror_clear_reports(machine);
         mirror_clear_pair_reports(machine);
+        free(machine->pair_offer);
         machine_record_deinit(&machine->record);
         path_findings_deinit(&machine->paths);
         metadata_pairs_free(machine->changed, machine->n_changed);

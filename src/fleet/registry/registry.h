@@ -50,6 +50,7 @@ typedef struct RegistryMachine {
         Map states;              /* unit name → RegistryState */
         Map reports;             /* volume name → RegistryReport */
         Map pair_reports;        /* see pairs.h */
+        struct PairOffer *pair_offer; /* likewise; NULL: it has made none */
         PathFindings paths;      /* see paths.h */
         Illness illness;         /* as its key has it; registry_illness() says whether that counts */
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */

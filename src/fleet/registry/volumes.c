@@ -215,7 +215,9 @@ int registry_put_volume(Registry *registry, const char *name, const VolumeRecord
         const RegistryVolume *known = registry_volume(registry, name);
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
 
-        if (volume_record_write(name, record, &value) < 0 || !buffer_string(&value))
+        if ((registry_pair_of(registry, name) ? volume_record_write_mirrored : volume_record_write)(name, record,
+                                                                                                    &value) < 0 ||
+            !buffer_string(&value))
                 return -ENOMEM;
         return registry_write_key(registry, key_in(registry, FLEET_VOLUMES_KEY, name),
                                   swap(&value, known ? known->index : 0), done, userdata);
