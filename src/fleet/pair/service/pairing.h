@@ -1,10 +1,7 @@
 #pragma once
 /*
  * A machine's part of mirrored volumes. It looks at the device of each pair, carries out what fleet/pair/rules.h decides,
- * and reports to the other machine.
- *
- * It also stands between the agent and its disks. A mirror can freeze at any moment, so the daemon never touches its
- * mounts: such a volume has its mark here for as long as this machine is its home and has it mounted.
+ * and reports to the other machine. It also stands between the agent and its disks.
  */
 #include "fleet/pair/host.h"
 #include "fleet/registry/cluster.h"
