@@ -1,9 +1,8 @@
 /*
  * The dirty pages of a frozen device count against the limit of the whole machine, and Linux then slows every writer
- * down. These settings keep a mirror and its neighbours apart. Linux 6.1 has no strict limits, so there they do little.
+ * down. These settings keep a mirror and its neighbours apart.
  */
 #include <errno.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -12,21 +11,11 @@
 
 #define SHARE "10" /* per cent of the machine's limit */
 
-/* `device` may be a partition, which has its disk's settings. It is no error if the kernel lacks the setting. */
 static int set(dev_t device, const char *setting, const char *value, Error *error) {
-        static const char *const folders[] = {"bdi", "../bdi"};
+        const PairPath path = pair_disk_setting(device, pair_path("bdi/%s", setting).text);
+        const int r = file_write(path.text, value);
 
-        for (size_t i = 0; i < ARRAY_SIZE(folders); i++) {
-                PairPath path;
-                int r;
-
-                (void)snprintf(path.text, sizeof(path.text), "/sys/dev/block/%u:%u/%s/%s", major(device), minor(device),
-                               folders[i], setting);
-                r = file_write(path.text, value);
-                if (r != -ENOENT)
-                        return r < 0 ? error_set_errno(error, r, "cannot write to %s", path.text) : 0;
-        }
-        return 0;
+        return r < 0 ? error_set_errno(error, r, "cannot write to %s", path.text) : 0;
 }
 
 /* With a strict limit, a writer is judged by the dirty pages of its own disk, and not by those of the machine. */
@@ -41,6 +30,8 @@ static int shield_disk_of(const char *path, Error *error) {
 
         if (stat(path, &info) < 0)
                 return error_set_errno(error, -errno, "cannot look at %s", path);
+        if (major(info.st_dev) == 0) /* as Btrfs. Only fleet's state can lie there, whose small writes go on anyway */
+                return 0;
         return give_share(info.st_dev, "min_ratio", error);
 }
 

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 
+#include "fleet/disk/bounded-call.h"
+#include "fleet/pair/local/offer.h"
 #include "fleet/registry/address-plan.h"
-#include "os/file.h"
 #include "os/process.h"
 
 typedef struct Job {
@@ -27,10 +29,25 @@ static PairSite site_of(const LocalPairs *pairs, const char *name, const PairRec
                           .store = pairs->store};
 }
 
+static void measure_usage(const char *point, void *result) {
+        struct statvfs info;
+
+        if (statvfs(point, &info) == 0)
+                *(uint64_t *)result = (uint64_t)(info.f_blocks - info.f_bavail) * info.f_frsize;
+}
+
 static int look(PairHost *host, const char *name, const PairRecord *record, PairDevice *ret, Error *error) {
         const PairSite site = site_of(container_of(host, LocalPairs, base), name, record);
+        const int r = pair_site_look(&site, ret, error);
 
-        return pair_site_look(&site, ret, error);
+        if (r >= 0 && ret->mounted > 0 && !ret->drbd.is_frozen) /* without an answer, the last figure stays */
+                (void)bounded_call(measure_usage, pair_run_path(&site, PAIR_MOUNT_POINT).text, &ret->used,
+                                   sizeof(ret->used));
+        return r;
+}
+
+static int offer(PairHost *host, PairOffer *ret) {
+        return pair_offer_find(local_volumes_folder(container_of(host, LocalPairs, base)->volumes), ret);
 }
 
 static void on_exited(Process *process, int code, int status) {
@@ -65,9 +82,8 @@ static int save_site(const LocalPairs *pairs, const PairOrder *order, Error *err
 
 static int start(PairHost *host, const PairOrder *order, PairJobEnded ended, void *userdata, Error *error) {
         static const ProcessEvents events = {.exited = on_exited, .closed = on_closed};
-        static const char *const places[] = {"pair/local/faering-mirror", "../libexec/faering/faering-mirror"};
         LocalPairs *pairs = container_of(host, LocalPairs, base);
-        _cleanup_free_ char *program = file_beside_program(places, ARRAY_SIZE(places));
+        _cleanup_free_ char *program = pair_find_program();
         _cleanup_free_ Job *job = calloc(1, sizeof(*job));
         _cleanup_close_ int output = memfd_create("problem", MFD_CLOEXEC);
         int r;
@@ -98,12 +114,17 @@ static int start(PairHost *host, const PairOrder *order, PairJobEnded ended, voi
         return 0;
 }
 
+static void draw_secret(_unused_ PairHost *host, char ret[static PAIR_TEXT_SIZE]) {
+        pair_draw_token(ret);
+}
+
 static WallUsec read_wall(_unused_ PairHost *host) {
         return clock_wall();
 }
 
 void local_pairs_init(LocalPairs *pairs) {
-        pairs->base = (PairHost){.look = look, .start = start, .wall = read_wall};
+        pairs->base =
+                (PairHost){.look = look, .start = start, .offer = offer, .draw_secret = draw_secret, .wall = read_wall};
         list_init(&pairs->jobs);
 }
 
