@@ -5,13 +5,11 @@
 #include <stdio.h>
 
 #include "base/pair-ports.h"
-#include "base/random.h"
 #include "base/text.h"
 #include "fleet/pair/local/acts.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
-#define HELPER_SETTING "/sys/module/drbd/parameters/usermode_helper"
 #define LINK_FILE "link" /* both ends of the connection, which DRBD needs to end it */
 
 enum { HELPER_PATH_MAX = 79, RELEASE_SECONDS = 20, RELEASE_STEP_MSEC = 50, ARGUMENT_SIZE = 128 };
@@ -27,6 +25,11 @@ NumberText pair_number_text(uint64_t number) {
 
         (void)snprintf(text.text, sizeof(text.text), "%" PRIu64, number);
         return text;
+}
+
+int pair_note_number(const PairSite *site, const char *file, uint64_t number, Error *error) {
+        return file_replace(pair_run_path(site, file).text, 0600, slice_from(pair_number_text(number).text), false,
+                            error);
 }
 
 static Argument join(const char *first, const char *second) {
@@ -45,10 +48,15 @@ static int run_on_device(const PairSite *site, const char *command, Error *error
 
 int pair_new_attachment(const PairSite *site, Error *error) {
         char text[PAIR_TEXT_SIZE];
-        uint64_t random[2];
+        uint64_t since = 0;
+        int r = pair_read_number(pair_disk_path(site, PAIR_SINCE_FILE).text, &since, error);
 
-        random_secret(random, sizeof(random));
-        (void)snprintf(text, sizeof(text), "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
+        if (r < 0)
+                return r;
+        r = pair_note_number(site, PAIR_SINCE_FILE, since, error);
+        if (r < 0)
+                return r;
+        pair_draw_token(text);
         return file_replace(pair_run_path(site, PAIR_ATTACHMENT_FILE).text, 0600, slice_from(text), false, error);
 }
 
@@ -56,13 +64,13 @@ int pair_new_attachment(const PairSite *site, Error *error) {
 static int become_helper(Error *error) {
         _cleanup_free_ char *program = file_own_program();
         _cleanup_buffer_ Buffer helper = BUFFER_INIT, devices = BUFFER_INIT;
-        int r = access(HELPER_SETTING, F_OK) == 0 ? 0 : RUN(error, "modprobe", "drbd");
+        int r = access(DRBD_HELPER_SETTING, F_OK) == 0 ? 0 : RUN(error, "modprobe", "drbd");
 
         if (r < 0)
                 return error_prefix(error, r, "the kernel has no DRBD");
         if (!program || strlen(program) > HELPER_PATH_MAX)
                 return error_set(error, -ENAMETOOLONG, "DRBD cannot call faering-mirror, whose path is too long");
-        r = file_read(HELPER_SETTING, FILE_PIECE, &helper, error);
+        r = file_read(DRBD_HELPER_SETTING, FILE_PIECE, &helper, error);
         if (r < 0)
                 return r;
         if (slice_equals(slice_trim(buffer_text(&helper)), slice_from(program)))
@@ -72,8 +80,8 @@ static int become_helper(Error *error) {
                 return r;
         if (strstr(text_of(&devices), " cs:"))
                 return error_set(error, -EBUSY, "this machine has DRBD devices that are not Faering's");
-        r = file_write(HELPER_SETTING, program);
-        return r < 0 ? error_set_errno(error, r, "cannot write to " HELPER_SETTING) : 0;
+        r = file_write(DRBD_HELPER_SETTING, program);
+        return r < 0 ? error_set_errno(error, r, "cannot write to " DRBD_HELPER_SETTING) : 0;
 }
 
 static int attach_loops(const PairSite *site, const char *data, const char *meta, Error *error) {
@@ -119,6 +127,11 @@ int pair_detach(const PairSite *site, Error *error) {
         if (r < 0)
                 return r;
         return RUN(error, "drbdsetup", "down", join(PAIR_RESOURCE_PREFIX, site->name).text);
+}
+
+/* What both files have gained has never been written, so it need not be sent. */
+int pair_resize(const PairSite *site, Error *error) {
+        return RUN(error, "drbdsetup", "resize", pair_number_text(site->record.minor).text, "--assume-clean");
 }
 
 /* ---- the connection ---- */

@@ -36,6 +36,13 @@ static int (*const acts[PAIR_ACTS])(const PairSite *site, Error *error) = {
         [PAIR_ACT_UNMOUNT] = pair_unmount,
         [PAIR_ACT_DEMOTE] = pair_demote,
         [PAIR_ACT_DETACH] = pair_detach,
+        [PAIR_ACT_ARRANGE] = pair_arrange,
+        [PAIR_ACT_SWEEP] = pair_sweep,
+        [PAIR_ACT_ENLARGE] = pair_enlarge,
+        [PAIR_ACT_RESIZE] = pair_resize,
+        [PAIR_ACT_FILL] = pair_fill,
+        [PAIR_ACT_SEIZE] = pair_seize,
+        [PAIR_ACT_GIVE_UP] = pair_give_up,
 };
 
 /* Returns the descriptor. */

@@ -1,23 +1,18 @@
 /*
  * The file system is mounted in the pair's run folder, and each volume's directory in it is bound over that volume's
- * _data. Hiding removes only those binds, so it never waits for a frozen device. The _data below is empty and immutable:
- * a program that gets there in spite of all cannot begin new data.
+ * _data. Hiding removes only those binds, so it never waits for a frozen device.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <stdio.h>
 #include <sys/file.h>
-#include <sys/ioctl.h>
 #include <sys/mount.h>
 
 #include "base/text.h"
-#include "base/volume-files.h"
-#include "fleet/disk/volume-disk.h"
 #include "fleet/pair/local/acts.h"
 #include "os/cgroup-place.h"
 #include "os/file.h"
-#include "os/folder.h"
+#include "os/run-program.h"
 
 #define BARRED_FILE "barred"
 
@@ -58,67 +53,17 @@ int pair_allow_mount(const PairSite *site, Error *error) {
 
 /* ---- mounting ---- */
 
-static int make_immutable(const char *path, Error *error) {
-        _cleanup_close_ int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        int flags;
+int pair_bind(const PairSite *site, const char *inner, const char *files, Error *error) {
+        _cleanup_close_ int tree = open_tree(AT_FDCWD, inner, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC), lock = -1;
 
-        if (fd < 0 || ioctl(fd, FS_IOC_GETFLAGS, &flags) < 0)
-                return error_set_errno(error, -errno, "cannot read the flags of %s", path);
-        if (flags & FS_IMMUTABLE_FL)
-                return 0;
-        flags |= FS_IMMUTABLE_FL;
-        if (ioctl(fd, FS_IOC_SETFLAGS, &flags) < 0 || fsync(fd) < 0)
-                return error_set_errno(error, -errno, "cannot make %s immutable", path);
-        return 0;
-}
-
-static int prepare_mount_point(const PairSite *site, const LocalVolumes *volumes, const char *name, Error *error) {
-        const PairPath files = pair_volume_path(site, name, "_data");
-        const PairPath note = pair_volume_path(site, name, VOLUME_MIRROR_FILE);
-        int r = local_volumes_make(volumes, name, error);
-
-        if (r < 0)
-                return r;
-        if (folder_has_entries(files.text))
-                return error_set(error, -EEXIST, "%s has files, which the mirror would hide", files.text);
-        r = access(note.text, F_OK) == 0 ? 0 : file_replace(note.text, 0600, slice_from(site->name), true, error);
-        if (r < 0)
-                return r;
-        return make_immutable(files.text, error);
-}
-
-static int show_volume(const PairSite *site, const char *name, Error *error) {
-        const PairPath files = pair_volume_path(site, name, "_data");
-        _cleanup_free_ char *inner = str_printf("%s/volumes/%s", pair_run_path(site, PAIR_MOUNT_POINT).text, name);
-        _cleanup_close_ int tree = -1, lock = -1;
-        int r = inner ? file_make_folder(inner, 0755, error) : error_set(error, -ENOMEM, "out of memory");
-
-        if (r < 0)
-                return r;
-        tree = open_tree(AT_FDCWD, inner, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
         if (tree < 0)
                 return error_set_errno(error, -errno, "cannot open %s", inner);
         lock = lock_unless_barred(site, error);
         if (lock < 0)
                 return lock;
-        if (move_mount(tree, "", AT_FDCWD, files.text, MOVE_MOUNT_F_EMPTY_PATH) < 0)
-                return error_set_errno(error, -errno, "cannot mount %s", files.text);
+        if (move_mount(tree, "", AT_FDCWD, files, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+                return error_set_errno(error, -errno, "cannot mount %s", files);
         return 0;
-}
-
-/* fleet does not look at the mark, but faering-copy does. */
-static int mount_volume(const PairSite *site, const char *name, Error *error) {
-        LocalVolumes volumes;
-        int r;
-
-        local_volumes_init(&volumes, site->state_dir, site->volumes_dir);
-        r = prepare_mount_point(site, &volumes, name, error);
-        if (r < 0)
-                return r;
-        r = show_volume(site, name, error);
-        if (r < 0)
-                return r;
-        return volumes.base.ops->mark(&volumes.base, name, site->record.generation, error);
 }
 
 int pair_mount(const PairSite *site, Error *error) {
@@ -131,16 +76,27 @@ int pair_mount(const PairSite *site, Error *error) {
                 return r;
         if (mount(device, point.text, "xfs", 0, NULL) < 0)
                 return error_set_errno(error, -errno, "cannot mount %s", device);
-        for (size_t i = 0; i < site->record.volumes.length; i++) {
-                r = mount_volume(site, site->record.volumes.items[i], error);
-                if (r < 0)
-                        return r;
-        }
+        r = pair_arrange_with(site, true, error);
+        if (r < 0)
+                return r;
+        r = pair_note_number(site, PAIR_SWEPT_FILE, 0, error); /* the last sweep has not seen the file system */
+        if (r < 0)
+                return r;
         lock = lock_unless_barred(site, error);
         if (lock < 0)
                 return lock;
-        return file_replace(pair_run_path(site, PAIR_MOUNTED_FILE).text, 0600,
-                            slice_from(pair_number_text(site->record.generation).text), false, error);
+        return pair_note_number(site, PAIR_MOUNTED_FILE, site->record.generation, error);
+}
+
+int pair_fill(const PairSite *site, Error *error) {
+        const PairPath point = pair_run_path(site, PAIR_MOUNT_POINT);
+        uint64_t size = 0;
+        int r = pair_read_device_size("drbd", site->record.minor, &size, error);
+
+        if (r < 0)
+                return r;
+        r = run_program((const char *const[]){"xfs_growfs", "-d", point.text, NULL}, slice_from(""), error);
+        return r < 0 ? r : pair_note_number(site, PAIR_FILLED_FILE, size, error);
 }
 
 /* ---- unmounting ---- */

@@ -99,7 +99,7 @@ static bool is_part_of_whole_tree(const PairSite *site, const char *point) {
         if (str_ends_with(point, end.text))
                 return true;
         for (size_t i = 0; i < site->record.volumes.length; i++) {
-                (void)snprintf(end.text, sizeof(end.text), "/%s/_data", site->record.volumes.items[i]);
+                (void)snprintf(end.text, sizeof(end.text), "/%s/_data", site->record.volumes.items[i].name);
                 if (str_ends_with(point, end.text))
                         return true;
         }
