@@ -174,6 +174,8 @@ static json_t *draft_transfer(Registry *registry, const Transfer *transfer, Even
                 [TRANSFER_REWIND] = "rewound",
                 [TRANSFER_RECOVER] = "recovered",
                 [TRANSFER_DISCARD] = "rid of its copy",
+                [TRANSFER_MIRROR] = "mirrored",
+                [TRANSFER_UNMIRROR] = "taken out of its mirror",
         };
 
         if (transfer->step == STEP_FAILED) {
@@ -182,6 +184,11 @@ static json_t *draft_transfer(Registry *registry, const Transfer *transfer, Even
                 return recorder_draft(registry, EVENT_CLASS_FAILURES, event, "was not %s", participles[transfer->kind]);
         }
         event->action = transfer->kind == TRANSFER_REWIND ? "rolled-back" : participles[transfer->kind];
+        if (transfer->kind == TRANSFER_UNMIRROR)
+                event->action = "unmirrored";
+        if (transfer_changes_mirroring(transfer))
+                return recorder_draft(registry, EVENT_CLASS_CHANGES, event, "was %s on %s", participles[transfer->kind],
+                                      transfer->to);
         if (transfer->kind == TRANSFER_MOVE && transfer->is_for_illness)
                 event->reason = "its machine was ill";
         if (transfer->kind == TRANSFER_MOVE)
@@ -203,7 +210,7 @@ static void record_transfer(Engine *engine, const Transfer *transfer, TransferSt
         const bool has_worked = transfer->kind == TRANSFER_COPY
                                         ? transfer->step == STEP_DONE
                                         : before == STEP_SWITCHING && !transfer_is_under_way(transfer) &&
-                                                  transfer->step != STEP_SWEEPING;
+                                                  !transfer_has_failed(transfer);
         _cleanup_free_ char *story = transfer_is_automatic(transfer) ? recovery_describe(NULL, transfer) : NULL;
         const char *volume;
         json_t *record;

@@ -219,7 +219,8 @@ int engine_check_relief(const Engine *engine, const Transfer *transfer, Error *w
         if (!transfer->is_for_illness || transfer->kind != TRANSFER_MOVE)
                 return 0;
         /* While the volumes are held, their home cannot report that they are unreadable. */
-        if (transfer->step == STEP_STOPPING && registry_illness(home)->ill & ILLNESS_BIT(ILLNESS_DISK_HANGS))
+        if (transfer->step == STEP_STOPPING && !transfer_hands_over(transfer) &&
+            registry_illness(home)->ill & ILLNESS_BIT(ILLNESS_DISK_HANGS))
                 return error_set(why, -ECANCELED, "its services cannot stop, because a disk hangs");
         if (transfer->step > STEP_SENDING)
                 return 0;

@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "base/standby-files.h"
+#include "data/copier/into.h"
 #include "data/copier/put-back.h"
 #include "data/copier/ready.h"
 #include "data/copier/rsync.h"
@@ -95,6 +96,16 @@ typedef enum Treatment {
         TREAT_COPY,
 } Treatment;
 
+/* It must be there before and after it is copied, or the copy may be of an empty mount point. */
+static int check_kept(Job *job, const Root *root, Error *error) {
+        VolumeFinding found;
+        const int r = job_look(job, root->name, &found, error);
+
+        if (r >= 0 && found.mark == 0 && local_volumes_is_mirrored(&job->volumes, root->name))
+                return error_set(error, JOB_TEMPORARY, "the mirror of volume %s is not mounted now", root->name);
+        return r;
+}
+
 /* The files of a path are the user's own, so they leave their place only when other data must go there. */
 static int choose_treatment(Job *job, const Root *root, Error *error) {
         const bool clears = str_equals(json_text(job->json, "reason"), copy_reason_names[COPY_REPLACED]);
@@ -105,6 +116,10 @@ static int choose_treatment(Job *job, const Root *root, Error *error) {
 
         if (r < 0)
                 return r;
+        if (json_flag(job->json, "keeps"))
+                return check_kept(job, root, error) ?: volume_finding_has_data(&found) ? TREAT_COPY : TREAT_NOT;
+        if (local_volumes_is_mirrored(&job->volumes, root->name)) /* the mirror's own files are set aside */
+                return TREAT_NOT;
         if (local_volumes_has_driver(&job->volumes, root->name))
                 return clears ? error_set(error, -ENOTSUP, "volume %s has driver options here, and cannot be replaced",
                                           root->name)
@@ -154,11 +169,14 @@ static int check_room(Job *job, const Roots *roots, Error *error) {
                          lack.text);
 }
 
-static int copy_aside(const Root *root, const char *folder, const char *place, Error *error) {
+static int copy_aside(Job *job, const Root *root, const char *folder, const char *place, Error *error) {
         _cleanup_free_ char *part = str_printf("%s/part", folder);
         int r = part ? file_remove_tree(part, error) ?: rsync_locally(root->files, part, false, error) ?: shelf_sync(part, error)
                      : job_out_of_memory(error);
 
+        if (r < 0)
+                return r;
+        r = check_kept(job, root, error);
         if (r < 0)
                 return r;
         if (rename(part, place) < 0)
@@ -172,13 +190,15 @@ static int set_root_aside(Job *job, const Root *root, const char *folder, Error 
 
         if (treatment <= TREAT_NOT)
                 return treatment;
+        if (json_flag(job->json, "keeps"))
+                return access(place, F_OK) == 0 ? 0 : copy_aside(job, root, folder, place, error);
         if (treatment == TREAT_DELETE || access(place, F_OK) == 0) /* an earlier attempt has copied it */
                 return empty_root(job, root, error);
         if (treatment == TREAT_RENAME && rename(root->files, place) == 0)
                 return file_sync_names(place, error)
                                ?: volume_is_path(root->name) ? file_sync_names(root->files, error)
                                                              : unmark(job, root->name, error);
-        return copy_aside(root, folder, place, error) ?: empty_root(job, root, error);
+        return copy_aside(job, root, folder, place, error) ?: empty_root(job, root, error);
 }
 
 /* Makes a copy of the roots that the folder has got. */
@@ -222,7 +242,7 @@ static void spare_from_prune(const Job *job, const Roots *roots, bool spares) {
                 _cleanup_free_ char *path =
                         str_printf("%s/%s/" VOLUME_OLD_DATA_FILE, local_volumes_folder(&job->volumes), name);
 
-                if (!path || volume_is_path(name))
+                if (!path || volume_is_path(name) || local_volumes_is_mirrored(&job->volumes, name))
                         continue;
                 if (!spares)
                         (void)unlink(path);
@@ -279,12 +299,33 @@ int clear_drop(Job *job, Error *error) {
                 const Root *root = &roots.items[i];
                 VolumeFinding found = {0};
 
+                if (local_volumes_is_mirrored(&job->volumes, root->name))
+                        continue;
                 r = volume_is_path(root->name) ? 0 : job_look(job, root->name, &found, error);
                 if (r < 0 || found.content == VOLUME_NOTHING || found.mark >= generation || found.incoming > generation)
                         continue;
                 r = writers_check_none(root->name, root->files, error) ?: empty_root(job, root, error);
                 if (r == 0)
                         remove_named(root);
+        }
+        return r;
+}
+
+static int delete_received(Job *job, Error *error) {
+        const uint64_t generation = json_amount(job->json, "generation");
+        _cleanup_roots_ Roots roots = {0};
+        Into into;
+        int r = into_open(&into, job, json_object_get(job->json, "into"), generation, error);
+
+        if (r < 0) /* the mirror's present home deletes that with its next sweep */
+                return r == JOB_TEMPORARY ? 0 : r;
+        r = roots_find(&into.job, json_object_get(job->json, "volumes"), &roots, error);
+        for (size_t i = 0; r == 0 && i < roots.length; i++) {
+                VolumeFinding found;
+
+                r = job_look(&into.job, roots.items[i].name, &found, error);
+                if (r == 0 && found.incoming == generation)
+                        r = empty_root(&into.job, &roots.items[i], error);
         }
         return r;
 }
@@ -304,13 +345,7 @@ int clear_sweep(Job *job, Error *error) {
                 return r;
         job_tell(json_pack("{ss}", "doing", "deletes what it has received"));
         lock = shelf_lock(session, LOCK_EX, NULL); /* waits for rsync, if there is a session */
-        for (size_t i = 0; r == 0 && i < roots.length; i++) {
-                VolumeFinding found;
-
-                r = job_look(job, roots.items[i].name, &found, error);
-                if (r == 0 && found.incoming == json_amount(job->json, "generation"))
-                        r = empty_root(job, &roots.items[i], error);
-        }
+        r = delete_received(job, error);
         r = r ?: put_back_run(job, &roots, aside, copy, error);
         if (r == 0 && access(aside, F_OK) == 0)
                 r = commit_aside(job, &roots, aside, id, COPY_REPLACED, error);

@@ -1,10 +1,12 @@
 #pragma once
 /* What the files of the intake share. */
 #include "data/copier/intake.h"
+#include "data/copier/into.h"
 
 /* One sender's work on one group. It lasts over several requests, as a directory ".part-…" on the shelf. */
 typedef struct Session {
-        Job *job;
+        Into into;
+        Job *job;                  /* that of `into` */
         json_t *request, *volumes; /* borrowed */
         Roots roots;
         uint64_t generation; /* of the transfer; 0: a copy is received */

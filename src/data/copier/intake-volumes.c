@@ -28,6 +28,8 @@ static int check_place(Session *session, const Root *root, Error *error) {
                 return r;
         if (found.incoming == session->generation)
                 return 1;
+        if (local_volumes_is_mirrored(&session->job->volumes, root->name))
+                return error_set(error, JOB_TEMPORARY, "volume %s has yet to leave its mirror there", root->name);
         if (volume_finding_has_data(&found))
                 return error_set(error, -EEXIST, "other files have appeared in %s", root->files);
         return 0;

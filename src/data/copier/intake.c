@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/siphash.h"
+#include "base/text.h"
 #include "data/copier/intake-internal.h"
 #include "data/copier/ready.h"
 #include "data/copier/rsync.h"
@@ -41,13 +42,19 @@ static int session_begin(Session *session, Job *job, json_t *request, Error *err
         _cleanup_free_ char *note = NULL;
         int r;
 
-        *session =
-                (Session){.job = job, .request = request, .volumes = json_object_get(request, "volumes"), .lock = -1};
-        r = roots_find(job, session->volumes, &session->roots, error);
+        *session = (Session){.job = &session->into.job,
+                             .request = request,
+                             .volumes = json_object_get(request, "volumes"),
+                             .lock = -1};
+        session->generation = *transfer ? json_amount(request, "generation") : 0;
+        r = into_open(&session->into, job, *transfer ? json_object_get(request, "into") : NULL, session->generation,
+                      error);
+        if (r < 0)
+                return r;
+        r = roots_find(session->job, session->volumes, &session->roots, error);
         if (r < 0)
                 return r;
         first = session->roots.items[0].name;
-        session->generation = *transfer ? json_amount(request, "generation") : 0;
         session->folder = copy_id_is_valid(transfer) ? str_printf("%s/" SHELF_PART "%s", job->shelf, transfer)
                                                      : str_printf("%s/" SHELF_PART "%016" PRIx64, job->shelf,
                                                                   siphash24(first, strlen(first), (SipKey){0}));
@@ -75,16 +82,16 @@ static int save_note(const Session *session, Error *error) {
 }
 
 /* After a loss of power, a file may have its name, size and time without its bytes. */
-static json_t *read_boot_id(void) {
+static json_t *read_boot_id(const Session *session) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         return file_read("/proc/sys/kernel/random/boot_id", FILE_PIECE, &text, NULL) < 0
                        ? NULL
-                       : json_string(buffer_string(&text));
+                       : json_sprintf("%s%s", text_of(&text), session->into.mount);
 }
 
 static bool is_of_this_boot(const Session *session) {
-        json_auto_t *boot = read_boot_id();
+        json_auto_t *boot = read_boot_id(session);
 
         return json_equal(boot, json_object_get(session->note, "boot"));
 }
@@ -158,8 +165,8 @@ static int open_session(Session *session, const char *from, json_t **ret, Error 
         if (trusts)
                 (void)snprintf(token, sizeof(token), "%s", json_text(session->note, "token"));
         json_decref(session->note);
-        session->note = json_pack("{ss,so,sO,ss,sO*}", "token", token, "boot", read_boot_id(), "basis", basis, "from",
-                                  from, "files", json_object_get(session->request, "files"));
+        session->note = json_pack("{ss,so,sO,ss,sO*}", "token", token, "boot", read_boot_id(session), "basis", basis,
+                                  "from", from, "files", json_object_get(session->request, "files"));
         *ret = json_pack("{ss,ss,sb,sb,sI}", "token", token, "base", trusts ? token : json_text(session->note, "basis"),
                          "hasBasis", json_string_length(basis) > 0, "empty", !keeps && json_string_length(basis) == 0,
                          "room", (json_int_t)shelf_room(session->job->shelf));

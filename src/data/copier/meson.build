@@ -13,10 +13,10 @@ copier_archive_dep = declare_dependency(link_with: libcopier_archive, dependenci
 unit_tests += [{'folder': 'data/copier', 'dependencies': [copier_archive_dep], 'names': ['archive']}]
 fuzzers += [{'name': 'volume-archive', 'dependencies': [copier_archive_dep, image_dep]}]
 
-copier_dependencies = [copier_archive_dep, copier_pause_dep, fleet_agent_local_dep, dockerclient_dep]
+copier_dependencies = [copier_archive_dep, copier_pause_dep, fleet_agent_local_dep, fleet_pair_local_dep, dockerclient_dep]
 libcopier = static_library('copier',
   files('archive-job.c',
-        'busy.c', 'child.c', 'clear.c', 'clones.c', 'images.c', 'index.c', 'intake-volumes.c', 'intake.c', 'job.c', 'link.c', 'put-back.c', 'ready.c', 'rsync.c', 'scan.c',
+        'busy.c', 'child.c', 'clear.c', 'clones.c', 'images.c', 'index.c', 'intake-volumes.c', 'intake.c', 'into.c', 'job.c', 'link.c', 'put-back.c', 'ready.c', 'rsync.c', 'scan.c',
         'send-holder.c', 'send-source.c', 'send.c', 'shelf.c', 'snapshot.c', 'unreadable.c', 'view.c', 'writers.c'),
   implicit_include_directories: false, # our link.h would hide the system's
   include_directories: source_root, dependencies: copier_dependencies)

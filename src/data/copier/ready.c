@@ -327,5 +327,8 @@ int ready_tidy(const Job *job, Error *error) {
                 if (r < 0)
                         return r;
         }
-        return kept.length > 0 ? file_make_folder(folder.text, 0700, error) : file_remove_tree(folder.text, error);
+        /* The folder tells fleet that something is left to tidy. */
+        if (kept.length > 0 || json_array_size(json_object_get(job->json, "images")) > 0)
+                return file_make_folder(folder.text, 0700, error);
+        return file_remove_tree(folder.text, error);
 }

@@ -13,10 +13,10 @@
 json_t *sender_request(const Sender *sender, const char *step) {
         const json_t *job = sender->job->json;
 
-        return json_pack("{ss,ss,sO,sO*,sO*,sO*,sO*}", "step", step, "sender", json_text(job, "machine"), "volumes",
+        return json_pack("{ss,ss,sO,sO*,sO*,sO*,sO*,sO*}", "step", step, "sender", json_text(job, "machine"), "volumes",
                          sender->volumes, "token", json_object_get(sender->opened, "token"), "transfer",
                          json_object_get(job, "transfer"), "generation", json_object_get(job, "generation"), "asked",
-                         json_object_get(job, "asked"));
+                         json_object_get(job, "asked"), "into", json_object_get(job, "into"));
 }
 
 int sender_blame_holder(const Sender *sender, int r, Error *error) {

@@ -111,6 +111,10 @@ static int choose_volumes(Sender *sender, Error *error) {
         json_object_foreach (json_object_get(sender->job->json, "volumes"), name, value) {
                 const bool has_driver = !*stored_copy(sender) && local_volumes_has_driver(&sender->job->volumes, name);
 
+                if (json_object_get(sender->job->json, "into") && !*stored_copy(sender) &&
+                    local_volumes_has_own_disk(&sender->job->volumes, name))
+                        return error_set(error, -ENOTSUP,
+                                         "volume %s cannot be mirrored, because a disk is mounted on it", name);
                 if (has_driver && (!sender_makes_copy(sender) ||
                                    json_object_size(sender->left_out) + 1 ==
                                            json_object_size(json_object_get(sender->job->json, "volumes"))))

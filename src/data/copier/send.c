@@ -475,6 +475,7 @@ static int take_ready(const Sender *sender, Error *error) {
         json_auto_t *request = NULL;
 
         if (sender_makes_copy(sender) || !*json_text(job->json, "copy") || json_object_get(job->json, "sources") ||
+            json_object_get(job->json, "into") ||
             !link_is_local(job, json_array_get(json_object_get(job->json, "holders"), 0)))
                 return 0;
         request = json_pack("{ss}", "step", "open");

@@ -236,7 +236,7 @@ static int read_order(json_t *body, TransferOrder *ret, int *ret_check, Error *e
         order.reason = json_object_get(body, "reason")
                                ? (CopyReason)json_word(body, "reason", copy_reason_names, COPY_REASONS)
                                : COPY_REQUEST;
-        if (order.kind == TRANSFER_KINDS)
+        if (order.kind > TRANSFER_DISCARD)
                 return error_set(error, -EBADMSG, "the kind must be copy, move, rewind, recover or discard");
         if (order.reason != COPY_REQUEST && order.reason != COPY_DEPLOY && order.reason != COPY_EXPORT)
                 return error_set(error, -EBADMSG, "the reason must be request, deploy or export");

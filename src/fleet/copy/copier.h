@@ -9,11 +9,13 @@
  *           become the holder's volumes of that "generation", which is whole only after a "final" job; "asked" is
  *           the version of the transfer's record, and "sources" may say which volume of the stored copy each one gets.
  *           Otherwise they become a copy: "hooks" run first, and "units" are paused for "pauseMsec" at most.
+ *           With "into", a transfer fills a new folder in that "pair", or if it "leaves" that, one beside it.
  *           Without holders it fails, and "whyNoHolder" is its problem.
  *   aside   keeps this machine's data of the volumes as the copy "id". "sizes" is what must fit in afterwards.
+ *           With "keeps", the data also stays where it is. Without that, it passes over mirrored volumes.
  *   drop    deletes named volumes whose mark is below "generation".
  *   sweep   deletes what the "transfer" of that "generation" has brought. Of what it has set aside, the volumes in "back"
- *           return to their place if they had that generation.
+ *           return to their place if they had that generation. It also takes "into".
  *   delete  deletes the stored "copies".
  *   ready   keeps the volumes of the stored "copy" as trees that a "send" to this machine takes by a rename.
  *   images  gets those of the "images" (name, use, tag, platform) that are missing, and tells each such "image".

@@ -6,6 +6,7 @@
  *                                   ^---------+-----------+  the new home has gone, so the units run again meanwhile
  *   rewind   queued - stopping - clearing - finishing - switching
  *   recover  the same - setting-aside
+ *   mirroring, unmirroring   queued - sending - stopping - finishing - switching
  *
  * The store changes one key at a time, and a group has several volumes. So the transfer's own record decides, and the
  * volumes' records follow it: they are held from "stopping" on, arrive on the new home in "switching", and are put
@@ -14,6 +15,10 @@
  * Instances that hold the same data must not start on a mix of old and new. Each has a transfer of its own, a part, with
  * the step "waiting" before the switch. One part is the lead. It creates the others, and switches once all wait. A part
  * that waits leaves every decision to the lead, and one that fails earlier makes the lead fail.
+ *
+ * Data for a mirror, or out of one, is received beside the old. The engine then swaps the pair's record in "switching"
+ * (fleet/pair/plan/plan.c). A move of a mirrored group sends nothing: it waits in "sending" until the new home is an intact
+ * partner, and in "finishing" until that has taken over.
  *
  * Why there are never two writers: a machine answers a held volume only when its units have stopped, and "finishing"
  * waits for the answer of every machine that runs. Why there is always a whole set of data: what a step replaces is
@@ -228,11 +233,27 @@ static int admit_writing(const TransferCase *known, Error *error) {
         return 0;
 }
 
+/* Only a recovery does without the pair's home. */
+static int admit_pair(const TransferCase *known, Error *error) {
+        const Transfer *transfer = known->transfer;
+        const PairRecord *pair = known->pair.record;
+
+        if (known->pair.has_other || (transfer_has_pair(transfer) && !pair))
+                return error_set(error, -EINVAL, "the mirror of volume %s has changed meanwhile",
+                                 known->volumes[0].name);
+        if (pair && !transfer_hands_over(transfer) && !transfer->leaves_pair &&
+            !str_equals(pair->home.machine, transfer->to))
+                return error_set(error, -EINVAL, "another machine has taken the mirror over meanwhile");
+        return 0;
+}
+
 int transfer_admit(const TransferCase *known, Error *error) {
         const Transfer *transfer = known->transfer;
-        const bool reads_volumes = transfer->kind == TRANSFER_COPY || transfer->kind == TRANSFER_MOVE;
-        int r;
+        const bool reads_volumes = transfer->kind == TRANSFER_COPY || transfer_relocates(transfer);
+        int r = transfer_replaces_data(transfer) ? admit_pair(known, error) : 0;
 
+        if (r < 0)
+                return r;
         if (!reads_volumes && !known->has_copy)
                 return error_set(error, -EINVAL, "copy %s no longer exists", transfer->copy);
         if (!reads_volumes && !is_there(known, transfer->from))
@@ -295,15 +316,18 @@ static int note_records(const TransferCase *known, TransferAction *action) {
                         return -ENOMEM;
                 action->next.generation = max_of(action->next.generation, volume_next_generation(volume));
         }
+        if (known->pair.record) {
+                action->next.generation = max_of(action->next.generation, pair_next_generation(known->pair.record));
+                action->next.pair_generation = known->pair.record->generation;
+        }
         return 0;
 }
 
 static int judge_queued(const TransferCase *known, TransferAction *action) {
-        static const TransferStep first[] = {[TRANSFER_COPY] = STEP_SENDING,
-                                             [TRANSFER_MOVE] = STEP_CLEARING,
-                                             [TRANSFER_REWIND] = STEP_STOPPING,
-                                             [TRANSFER_RECOVER] = STEP_STOPPING,
-                                             [TRANSFER_DISCARD] = STEP_DROPPING};
+        static const TransferStep first[] = {[TRANSFER_COPY] = STEP_SENDING,     [TRANSFER_MOVE] = STEP_CLEARING,
+                                             [TRANSFER_REWIND] = STEP_STOPPING,  [TRANSFER_RECOVER] = STEP_STOPPING,
+                                             [TRANSFER_DISCARD] = STEP_DROPPING, [TRANSFER_MIRROR] = STEP_SENDING,
+                                             [TRANSFER_UNMIRROR] = STEP_SENDING};
         const Transfer *transfer = known->transfer;
         int r;
 
@@ -319,11 +343,12 @@ static int judge_queued(const TransferCase *known, TransferAction *action) {
         r = transfer_admit(known, &action->why);
         if (r < 0)
                 return r == -EAGAIN ? 0 : give_up(action);
-        if (transfer->kind == TRANSFER_COPY || transfer->kind == TRANSFER_MOVE)
+        if (transfer->kind == TRANSFER_COPY || transfer_relocates(transfer))
                 action->next.from = known->volumes[0].record->machine;
         if (transfer->kind == TRANSFER_MOVE && str_equals(action->next.from, transfer->to))
                 return go_to(action, STEP_DONE);
-        return note_records(known, action) ?: go_to(action, first[transfer->kind]);
+        return note_records(known, action)
+                       ?: go_to(action, transfer_hands_over(transfer) ? STEP_SENDING : first[transfer->kind]);
 }
 
 /* The units of a move run again while it tries once more. */
@@ -345,13 +370,13 @@ static int judge_stopping(const TransferCase *known, TransferAction *action) {
                                 return error_set(&action->why, 0, "it waits until no unit on %s uses volume %s",
                                                  transfer_machine_name(known, witness->id), known->volumes[i].name);
                 }
-        return go_to(action, transfer->kind == TRANSFER_MOVE ? STEP_FINISHING : STEP_CLEARING);
+        return go_to(action, transfer_relocates(transfer) ? STEP_FINISHING : STEP_CLEARING);
 }
 
 static TransferStep step_after_job(const Transfer *transfer) {
         if (transfer->step == STEP_CLEARING)
                 return transfer->kind == TRANSFER_MOVE ? STEP_SENDING : STEP_FINISHING;
-        if (transfer->step == STEP_SENDING && transfer->kind == TRANSFER_MOVE)
+        if (transfer->step == STEP_SENDING && transfer_relocates(transfer))
                 return STEP_STOPPING;
         if (transfer->step == STEP_FINISHING)
                 return transfer_is_part(transfer) ? STEP_WAITING : STEP_SWITCHING;
@@ -389,6 +414,16 @@ static int judge_job(const TransferCase *known, TransferAction *action) {
         return transfer->kind == TRANSFER_MOVE && transfer->step == STEP_FINISHING ? retreat(action) : give_up(action);
 }
 
+/* Its data may lack what was written since. */
+static bool has_lost_its_pair(const TransferCase *known) {
+        return !known->pair.record || known->pair.record->generation != known->transfer->pair_generation;
+}
+
+static int give_up_for_pair(TransferAction *action) {
+        (void)error_set(&action->why, 0, "another machine has taken the mirror over meanwhile");
+        return give_up(action);
+}
+
 /* The steps from the queue to the switch, in which it can still fail. */
 static int judge_undecided(const TransferCase *known, TransferAction *action) {
         const Transfer *transfer = known->transfer;
@@ -404,6 +439,8 @@ static int judge_undecided(const TransferCase *known, TransferAction *action) {
                 (void)error_set(&action->why, 0, "another order has changed volume %s meanwhile", changed->name);
                 return give_up(action);
         }
+        if (transfer_has_pair(transfer) && has_lost_its_pair(known))
+                return give_up_for_pair(action);
         if (held && transfer->step == STEP_SENDING)
                 return let_go(known, held, action);
         if (!away)
@@ -412,9 +449,69 @@ static int judge_undecided(const TransferCase *known, TransferAction *action) {
                 return judge_job(known, action);
         (void)error_set(&action->why, 0, "%s %s", transfer_machine_name(known, away), absence(known, away));
         if (transfer->kind == TRANSFER_COPY || !machine_of(known, away) || transfer_is_part(transfer) ||
-            (transfer->kind != TRANSFER_MOVE && transfer->step == STEP_STOPPING))
+            transfer_has_pair(transfer) || (transfer->kind != TRANSFER_MOVE && transfer->step == STEP_STOPPING))
                 return give_up(action);
         return transfer->kind == TRANSFER_MOVE && has_stopped ? retreat(action) : 0;
+}
+
+/* ---- a move within a pair ---- */
+
+static int await_partner(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const char *to = transfer_machine_name(known, transfer->to);
+        const bool is_partner = str_equals(known->pair.record->partner.machine, transfer->to);
+
+        if (is_partner && known->pair.is_partner_intact) /* on a broken disk, the units may never stop */
+                return go_to(action, known->pair.has_broken_home ? STEP_FINISHING : STEP_STOPPING);
+        if (is_partner && known->pair.problem && *known->pair.problem)
+                return error_set(&action->why, 0, "%s has to catch up, and %s", to, known->pair.problem);
+        if (is_partner)
+                return error_set(&action->why, 0, "%s has to catch up, and is at %u%%", to, known->pair.percent);
+        return error_set(&action->why, 0, "%s becomes the mirror's partner", to);
+}
+
+static int judge_handover(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const PairRecord *pair = known->pair.record;
+        const VolumeCase *held = find_volume(known, is_held);
+
+        if (pair && str_equals(pair->home.machine, transfer->to))
+                return go_to(action, STEP_SWITCHING);
+        if (has_lost_its_pair(known))
+                return give_up_for_pair(action);
+        if (!is_there(known, transfer->to) || (transfer->step == STEP_SENDING && !is_there(known, transfer->from))) {
+                const char *away = is_there(known, transfer->to) ? transfer->from : transfer->to;
+
+                (void)error_set(&action->why, 0, "%s %s", transfer_machine_name(known, away), absence(known, away));
+                return give_up(action);
+        }
+        if (transfer->step == STEP_SENDING)
+                return held ? let_go(known, held, action) : await_partner(known, action);
+        if (!known->pair.is_partner_intact) {
+                (void)error_set(&action->why, 0, "%s has fallen behind", transfer_machine_name(known, transfer->to));
+                return retreat(action);
+        }
+        if (transfer->step == STEP_STOPPING)
+                return known->pair.has_broken_home ? go_to(action, STEP_FINISHING) : judge_stopping(known, action);
+        return error_set(&action->why, 0, "%s takes over", transfer_machine_name(known, transfer->to));
+}
+
+static bool is_behind_its_pair(const TransferCase *known, const VolumeCase *volume) {
+        return known->pair.record && volume->record->generation < known->pair.record->generation;
+}
+
+/* There is no old data to delete, so this only tells the command when the units work again. */
+static int judge_handed_over(const TransferCase *known, Proof proof, TransferAction *action) {
+        const PairRecord *pair = known->pair.record;
+
+        if (known->transfer->step == STEP_SWITCHING)
+                return go_to(action, STEP_PROVING);
+        if (!pair || !str_equals(pair->home.machine, known->transfer->to))
+                return go_to(action, STEP_DONE);
+        if (proof != PROOF_PENDING && !find_volume(known, is_behind_its_pair) && !find_volume(known, is_not_ready))
+                return go_to(action, STEP_DONE);
+        return error_set(&action->why, 0, "it waits until the units are healthy on %s",
+                         transfer_machine_name(known, known->transfer->to));
 }
 
 /* ---- parts ---- */
@@ -472,6 +569,11 @@ static int judge_switching(const TransferCase *known, TransferAction *action) {
         const Transfer *transfer = known->transfer;
         const VolumeCase *held = find_volume(known, is_held);
 
+        /* Until the pair's record has it, there is still a way back. A takeover makes that swap impossible. */
+        if (transfer_has_pair(transfer) &&
+            (!known->pair.record || known->pair.record->switched != transfer->generation))
+                return has_lost_its_pair(known) ? give_up_for_pair(action)
+                                                : error_set(&action->why, 0, "it waits for the mirror's record");
         if (held)
                 return write_volume(action, held,
                                     (VolumeRecord){VOLUME_ARRIVING, transfer->to, transfer->generation, known->epoch});
@@ -547,6 +649,10 @@ int transfer_judge(const TransferCase *known, Proof proof, TransferAction *ret) 
         ret->why = ERROR_NONE;
         if (known->parts.unwritten && transfer->step == STEP_STOPPING)
                 return create_part(known->parts.unwritten, ret);
+        if (transfer_hands_over(transfer) && transfer->step != STEP_QUEUED && transfer->step < STEP_SWITCHING)
+                return judge_handover(known, ret);
+        if (transfer_hands_over(transfer) && (transfer->step == STEP_SWITCHING || transfer->step == STEP_PROVING))
+                return judge_handed_over(known, proof, ret);
         switch (transfer->step) {
         case STEP_QUEUED:
                 return judge_queued(known, ret);
@@ -558,7 +664,9 @@ int transfer_judge(const TransferCase *known, Proof proof, TransferAction *ret) 
                 return judge_proving(known, proof, ret);
         case STEP_UNDOING:
                 held = find_volume(known, is_held);
-                return held ? let_go(known, held, ret) : go_to(ret, STEP_SWEEPING);
+                if (held)
+                        return let_go(known, held, ret);
+                return go_to(ret, transfer_hands_over(transfer) ? STEP_FAILED : STEP_SWEEPING);
         case STEP_DROPPING:
         case STEP_SETTING_ASIDE:
         case STEP_SWEEPING:
@@ -572,7 +680,8 @@ int transfer_cancel(const Transfer *transfer, Transfer *ret, Error *error) {
         *ret = *transfer;
         if (transfer->step == STEP_PROVING) {
                 ret->step = STEP_DONE;
-                ret->problem = "it was cancelled after the switch, so the old data stays";
+                ret->problem =
+                        transfer_hands_over(transfer) ? "" : "it was cancelled after the switch, so the old data stays";
                 return 0;
         }
         if (transfer->step >= STEP_SWITCHING || leaves_it_to_lead(transfer))

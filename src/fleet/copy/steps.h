@@ -1,6 +1,7 @@
 #pragma once
 /* Every decision about a transfer, from its record, its volumes and the job of its present step. Pure. */
 #include "fleet/copy/transfer.h"
+#include "fleet/pair/record.h"
 #include "fleet/volume/judge.h"
 
 /* How far the other parts of a lead are. Each is the first such part, or NULL. */
@@ -10,6 +11,16 @@ typedef struct TransferParts {
         const Transfer *busy;    /* it has not received all its data */
         const Transfer *waiting; /* it has, but has not switched */
 } TransferParts;
+
+/* What a transfer must know about mirrors. */
+typedef struct TransferPair {
+        const PairRecord *record; /* of its own pair; NULL: it has none, or that has ended */
+        bool has_other;           /* one of its volumes is in another pair */
+        bool is_partner_intact;
+        bool has_broken_home; /* the home is ill with a disk that takes no writes */
+        unsigned percent;     /* of the partner's catching up */
+        const char *problem;  /* that the partner reports; may be NULL */
+} TransferPair;
 
 /* All that is known of one transfer. Borrows all but `volumes`. */
 typedef struct TransferCase {
@@ -25,6 +36,7 @@ typedef struct TransferCase {
         bool has_copy;           /* `from` holds the transfer's copy */
         const Transfer *lead;    /* of a part that follows; NULL: the store has none */
         TransferParts parts;     /* of a lead */
+        TransferPair pair;
 } TransferCase;
 
 void transfer_case_deinit(TransferCase *known);

@@ -5,6 +5,7 @@
 
 #include "base/json-write.h"
 #include "base/json.h"
+#include "fleet/pair/record.h"
 #include "fleet/unit/volume-name.h"
 
 enum { ATTEMPTS_MAX = 1000 };
@@ -15,9 +16,17 @@ enum { UNFENCED_FORMAT = 2 };
 /* Of a part. Version 0.4.0 would switch it alone. */
 enum { PART_FORMAT = 3 };
 
+/* Of one that changes mirrored volumes. Version 0.4.0 would take them for plain ones. */
+enum { PAIR_FORMAT = 4 };
+
 const char *const transfer_kind_names[TRANSFER_KINDS] = {
-        [TRANSFER_COPY] = "copy",       [TRANSFER_MOVE] = "move",       [TRANSFER_REWIND] = "rewind",
-        [TRANSFER_RECOVER] = "recover", [TRANSFER_DISCARD] = "discard",
+        [TRANSFER_COPY] = "copy",
+        [TRANSFER_MOVE] = "move",
+        [TRANSFER_REWIND] = "rewind",
+        [TRANSFER_RECOVER] = "recover",
+        [TRANSFER_DISCARD] = "discard",
+        [TRANSFER_MIRROR] = "mirroring",
+        [TRANSFER_UNMIRROR] = "unmirroring",
 };
 
 const char *const transfer_step_names[TRANSFER_STEPS] = {
@@ -59,6 +68,9 @@ static bool is_sound(const Transfer *transfer) {
 
         if (!is_sound_part(transfer))
                 return false;
+        if (transfer_has_pair(transfer) ? !pair_name_is_valid(transfer->pair) || transfer_is_part(transfer)
+                                        : transfer_changes_mirroring(transfer))
+                return false;
         if (!copy_id_is_valid(transfer->id) || transfer->kind == TRANSFER_KINDS || transfer->step == TRANSFER_STEPS ||
             transfer->reason == COPY_REASONS || (*transfer->copy && !copy_id_is_valid(transfer->copy)) ||
             transfer->generation > VOLUME_GENERATION_MAX || !copy_volumes_are_valid(transfer->volumes))
@@ -73,6 +85,8 @@ static bool is_sound(const Transfer *transfer) {
 
 /* The highest format that a record of this sort may have. */
 static unsigned newest_format(const Transfer *transfer) {
+        if (transfer_has_pair(transfer))
+                return PAIR_FORMAT;
         if (transfer_is_part(transfer))
                 return PART_FORMAT;
         return transfer_is_automatic(transfer) ? UNFENCED_FORMAT : COPY_FORMAT;
@@ -100,6 +114,9 @@ int transfer_from_json(json_t *json, Transfer *ret) {
                 .lead = json_text(json, "lead"),
                 .parts = json_object_get(json, "parts"),
                 .sources = json_object_get(json, "sources"),
+                .pair = json_text(json, "pair"),
+                .pair_generation = json_amount(json, "pairGeneration"),
+                .leaves_pair = json_flag(json, "leaves"),
         };
 
         if (json_amount(json, "format") > newest_format(&transfer))
@@ -155,6 +172,11 @@ int transfer_write(const Transfer *transfer, Buffer *to) {
                 json_field_bool(&json, "illness", true);
         if (transfer_is_part(transfer))
                 json_field_string(&json, "lead", transfer->lead);
+        if (transfer_has_pair(transfer)) {
+                json_field_string(&json, "pair", transfer->pair);
+                json_field_u64(&json, "pairGeneration", transfer->pair_generation);
+                json_field_bool(&json, "leaves", transfer->leaves_pair);
+        }
         if (write_member(&json, "parts", transfer->parts) < 0 ||
             write_member(&json, "sources", transfer->sources) < 0 ||
             write_member(&json, "volumes", transfer->volumes) < 0)
@@ -178,7 +200,15 @@ const char *transfer_former_home(const Transfer *transfer) {
         return "";
 }
 
+json_t *transfer_describe_place(const Transfer *transfer) {
+        return transfer_has_pair(transfer)
+                       ? json_pack("{ss,sb}", "pair", transfer->pair, "leaves", transfer->leaves_pair)
+                       : NULL;
+}
+
 const char *transfer_worker(const Transfer *transfer) {
+        if (transfer_hands_over(transfer))
+                return "";
         switch (transfer->step) {
         case STEP_CLEARING:
         case STEP_SWEEPING:

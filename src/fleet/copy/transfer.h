@@ -13,6 +13,9 @@ typedef enum TransferKind {
         TRANSFER_REWIND,
         TRANSFER_RECOVER,
         TRANSFER_DISCARD,
+        /* Only the engine orders these two. */
+        TRANSFER_MIRROR,   /* takes plain volumes into a pair on their home */
+        TRANSFER_UNMIRROR, /* and out again */
         TRANSFER_KINDS,
 } TransferKind;
 
@@ -60,6 +63,10 @@ typedef struct Transfer {
         const char *lead; /* the ID of the part that decides, also in that part itself; NULL or "": it is no part */
         json_t *parts;    /* of the lead: the records with which the other parts begin. Otherwise NULL */
         json_t *sources;  /* volume → the name that the copy has for its data. NULL: the same */
+        /* Of a transfer that changes mirrored volumes. */
+        const char *pair;         /* its name; NULL or "": there is none */
+        uint64_t pair_generation; /* that the pair had when the transfer left the queue */
+        bool leaves_pair;         /* the volumes are plain afterwards */
 } Transfer;
 
 /* As transfer_read(), from an object. */
@@ -91,6 +98,27 @@ static inline bool transfer_is_part(const Transfer *transfer) {
 static inline bool transfer_follows(const Transfer *transfer) {
         return transfer_is_part(transfer) && !str_equals(transfer->lead, transfer->id);
 }
+
+static inline bool transfer_has_pair(const Transfer *transfer) {
+        return transfer->pair && *transfer->pair;
+}
+
+/* Whether it is a move for which no data is sent, since the new home is or becomes the partner. */
+static inline bool transfer_hands_over(const Transfer *transfer) {
+        return transfer->kind == TRANSFER_MOVE && transfer_has_pair(transfer);
+}
+
+static inline bool transfer_changes_mirroring(const Transfer *transfer) {
+        return transfer->kind == TRANSFER_MIRROR || transfer->kind == TRANSFER_UNMIRROR;
+}
+
+/* Whether it takes the volumes' present data to another place, and stops their units only for the last pass. */
+static inline bool transfer_relocates(const Transfer *transfer) {
+        return transfer->kind == TRANSFER_MOVE || transfer_changes_mirroring(transfer);
+}
+
+/* What faering-copy must know to receive its data; see fleet/copy/copier.h. NULL: it has no pair, or memory is out. */
+json_t *transfer_describe_place(const Transfer *transfer);
 
 static inline bool transfer_has_ended(const Transfer *transfer) {
         return transfer->step >= STEP_DONE;

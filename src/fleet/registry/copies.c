@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "fleet/registry/illness.h"
 #include "fleet/registry/internal.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/verdict.h"
 
@@ -66,7 +67,8 @@ static void compare_with_others(const Registry *registry, const RegistryTransfer
                 const RegistryTransfer *other = entry->value;
 
                 if (other == known || !other->record.json || !keeps_others_waiting(registry, &other->record) ||
-                    !fields_overlap(own->volumes, other->record.volumes))
+                    !(fields_overlap(own->volumes, other->record.volumes) ||
+                      (transfer_has_pair(own) && str_equals(own->pair, other->record.pair))))
                         continue;
                 if (precedes(other, known) &&
                     (own->kind != TRANSFER_DISCARD || str_equals(own->copy, other->record.copy)))
@@ -106,6 +108,27 @@ static bool had_broken_disk(const RegistryMachine *machine) {
         return illness_has_broken(last, DISK_SYSTEM | DISK_VOLUMES);
 }
 
+static TransferPair survey_pair(const Registry *registry, const Transfer *transfer) {
+        const RegistryPair *own = transfer_has_pair(transfer) ? registry_pair(registry, transfer->pair) : NULL;
+        TransferPair pair = {0};
+        const PairReport *partner;
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (transfer->volumes, name, value)
+                pair.has_other |= registry_pair_of(registry, name) && registry_pair_of(registry, name) != own;
+        if (!own || own->record.state > PAIR_PAIRED)
+                return pair;
+        partner = registry_pair_report(registry, own->record.partner.machine, own->name);
+        pair.record = &own->record;
+        pair.is_partner_intact = registry_partner_is_intact(registry, own);
+        pair.has_broken_home =
+                registry_illness(registry_machine(registry, own->record.home.machine))->ill & ILLNESSES_OF_BROKEN_DISK;
+        pair.percent = partner ? partner->percent : 0;
+        pair.problem = partner ? partner->problem : NULL;
+        return pair;
+}
+
 int registry_transfer_case(const Registry *registry, const RegistryTransfer *known, TransferCase *ret) {
         static const VolumeRecord absent = {VOLUME_OPEN, "", 0, ""};
         const Transfer *transfer = &known->record;
@@ -121,6 +144,7 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
                 .has_broken_worker = had_broken_disk(worker),
                 .lead = lead ? &lead->record : NULL,
                 .parts = survey_parts(registry, transfer),
+                .pair = survey_pair(registry, transfer),
         };
         const char *name;
         json_t *value;

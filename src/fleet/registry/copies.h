@@ -80,9 +80,9 @@ CopyCandidate registry_copy_candidate(const Registry *registry, const CopyGroup 
 /* A number that changes with the names and the texts of the group's units. */
 uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group);
 
-/* 0 if the copy's machine has reported that it has the images of the guarded group's present units. Otherwise -EAGAIN,
- * and `why` is a sentence that names the machine. Only the holder of registry_best_copy() reports. */
-int registry_check_holder(const Registry *registry, const CopyGroup *group, const RegistryNote *copy, Error *why);
+/* 0 if the machine has reported that it has the images of the guarded group's present units. Otherwise -EAGAIN,
+ * and `why` is a sentence that names the machine. Only the holder of registry_best_copy() reports, or a partner. */
+int registry_check_images(const Registry *registry, const CopyGroup *group, const char *machine, Error *why);
 
 /* Why that machine cannot keep the copy ready, so that a recovery would have to copy files first. The text is borrowed,
  * and does not name the machine. NULL: nothing is wrong, although an update may be under way. */
@@ -118,6 +118,8 @@ typedef struct TransferOrder {
         const char *by; /* who asks; may be NULL */
         WallUsec now;
         uint64_t random;
+        const char *pair; /* these two are for TRANSFER_MIRROR and TRANSFER_UNMIRROR */
+        const StringList *volumes;
 } TransferOrder;
 
 /* A restored copy may lie on several machines, and one that runs is taken. NULL: there is none. */

@@ -33,6 +33,11 @@ static int admit_transfer(const Registry *registry, const char *machine, const c
             (transfer->step != STEP_SENDING && transfer->step != STEP_FINISHING) ||
             !str_equals(transfer->from, sender) || !str_equals(transfer->to, machine))
                 return error_set(error, -EINVAL, "no transfer expects this data here at present");
+        if (transfer_hands_over(transfer))
+                return error_set(error, -EINVAL, "the transfer sends no data");
+        (void)json_object_del(asked, "into");
+        if (transfer_has_pair(transfer) && json_object_set_new(asked, "into", transfer_describe_place(transfer)) < 0)
+                return error_set(error, -ENOMEM, "out of memory");
         if (registry_transfer_case(registry, known, &facts) < 0 ||
             json_object_set(asked, "volumes", transfer->volumes) < 0 ||
             json_object_set_new(asked, "generation", json_integer((json_int_t)transfer->generation)) < 0)

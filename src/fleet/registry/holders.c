@@ -57,20 +57,20 @@ uint64_t registry_digest_units(const Registry *registry, const CopyGroup *group)
 }
 
 static const json_t *find_report(const Registry *registry, const char *kind, const CopyGroup *group,
-                                 const RegistryNote *copy) {
+                                 const char *machine) {
         _cleanup_free_ char *key = registry_group_key(kind, group);
-        const RegistryNote *note = key ? registry_note(registry_jobs(registry), copy->machine, key) : NULL;
+        const RegistryNote *note = key ? registry_note(registry_jobs(registry), machine, key) : NULL;
 
         return note ? note->json : NULL;
 }
 
-int registry_check_holder(const Registry *registry, const CopyGroup *group, const RegistryNote *copy, Error *why) {
-        const RegistryMachine *holder = registry_machine(registry, copy->machine);
+int registry_check_images(const Registry *registry, const CopyGroup *group, const char *machine, Error *why) {
+        const RegistryMachine *holder = registry_machine(registry, machine);
         const char *name = holder ? registry_hostname(registry, holder) : "";
-        const json_t *report = find_report(registry, REGISTRY_JOB_IMAGES, group, copy);
+        const json_t *report = find_report(registry, REGISTRY_JOB_IMAGES, group, machine);
 
         if (!*name)
-                name = copy->machine;
+                name = machine;
         if (!report || json_amount(report, "units") != registry_digest_units(registry, group))
                 return error_set(why, -EAGAIN, "%s has not yet reported that it has the images", name);
         if (*json_text(report, "image"))
@@ -82,7 +82,7 @@ int registry_check_holder(const Registry *registry, const CopyGroup *group, cons
 }
 
 const char *registry_holder_slowness(const Registry *registry, const CopyGroup *group, const RegistryNote *copy) {
-        const char *problem = json_text(find_report(registry, REGISTRY_JOB_READY, group, copy), "problem");
+        const char *problem = json_text(find_report(registry, REGISTRY_JOB_READY, group, copy->machine), "problem");
 
         return *problem ? problem : NULL;
 }

@@ -228,22 +228,97 @@ static int plan_copy(const Registry *registry, const Picture *picture, const Tra
         return plan_reading(registry, picture, &meant, transfer, error);
 }
 
+/* ---- mirrored volumes ---- */
+
+static bool is_ready(const Registry *registry, const char *name) {
+        const RegistryVolume *volume = registry_volume(registry, name);
+        _cleanup_volume_case_ VolumeCase known = {0};
+
+        return volume && registry_volume_case(registry, volume, &known) >= 0 &&
+               volume_judge(&known).kind == VERDICT_READY;
+}
+
+/* The whole file system changes its home. */
+static int plan_handover(const Registry *registry, const RegistryPair *pair, Transfer *transfer, Error *error) {
+        Error why = ERROR_NONE;
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (transfer->volumes, name, value)
+                if (registry_pair_of(registry, name) != pair)
+                        return error_set(error, -EINVAL,
+                                         "volume %s is not in the mirror of its group yet. Wait until it is", name);
+        for (size_t i = 0; i < pair->record.volumes.length; i++)
+                if (json_object_set_new(transfer->volumes, pair->record.volumes.items[i].name, json_object()) < 0)
+                        return -ENOMEM;
+        if (!pair_record_member(&pair->record, transfer->to) &&
+            registry_check_offer(registry, transfer->to, pair->record.size, &why) < 0)
+                return error_set(error, -EINVAL, "the volumes are mirrored, and %s", why.text);
+        return 0;
+}
+
+/* A rewind on the working home stays in the mirror. Any other data from a copy arrives as plain volumes. */
+static int plan_for_pair(const Registry *registry, Transfer *transfer, Error *error) {
+        const RegistryPair *pair = NULL;
+        const char *name, *mirrored = NULL, *path = NULL;
+        json_t *value;
+
+        json_object_foreach (transfer->volumes, name, value) {
+                path = volume_is_path(name) ? name : path;
+                if (pair && registry_pair_of(registry, name) && registry_pair_of(registry, name) != pair)
+                        return error_set(error, -EINVAL, "volumes %s and %s are in two mirrors. Take one at a time",
+                                         mirrored, name);
+                if (registry_pair_of(registry, name)) {
+                        pair = registry_pair_of(registry, name);
+                        mirrored = name;
+                }
+        }
+        if (!pair || !transfer_replaces_data(transfer))
+                return 0;
+        if (!pair_record_is_readable(&pair->record))
+                return error_set(error, -EINVAL, "the record of the mirror of volume %s cannot be read", mirrored);
+        transfer->pair = pair->name;
+        if (transfer->kind == TRANSFER_MOVE)
+                return plan_handover(registry, pair, transfer, error);
+        transfer->leaves_pair = transfer->kind == TRANSFER_RECOVER || !is_ready(registry, mirrored);
+        if (transfer->leaves_pair && !is_ready(registry, mirrored) && registry_partner_is_intact(registry, pair))
+                return error_set(error, -EINVAL,
+                                 "volume %s is mirrored, and %s takes it over by itself, with all its writes", mirrored,
+                                 pair->record.partner.machine);
+        if (!transfer->leaves_pair && path)
+                return error_set(error, -EINVAL, "the copy also has the path %s, which no mirror can take. Use --only",
+                                 path);
+        return 0;
+}
+
+static int plan_mirroring(const TransferOrder *order, Transfer *transfer) {
+        for (size_t i = 0; i < order->volumes->length; i++)
+                if (json_object_set_new(transfer->volumes, order->volumes->items[i], json_object()) < 0)
+                        return -ENOMEM;
+        transfer->from = transfer->to;
+        transfer->pair = order->pair;
+        transfer->leaves_pair = order->kind == TRANSFER_UNMIRROR;
+        return 0;
+}
+
+/* ---- an order ---- */
+
 /* `transfer` has empty `volumes`, `sources` and `parts`. */
 static int plan(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *transfer,
                 Error *error) {
         const bool goes_back = order->kind == TRANSFER_REWIND || order->kind == TRANSFER_RECOVER;
+        int r;
 
-        if (order->kind != TRANSFER_COPY && registry_pair_of(registry, order->name))
-                return error_set(error, -EINVAL, "volume %s is mirrored, so its mirror decides where its data is",
-                                 order->name);
         if (goes_back && picture_same_data(picture, order->name))
                 return registry_plan_parts(registry, picture, order, transfer, error);
         transfer->sources = transfer->parts = NULL;
         if (order->kind == TRANSFER_COPY)
                 return plan_copy(registry, picture, order, transfer, error);
-        if (order->kind == TRANSFER_MOVE)
-                return plan_reading(registry, picture, order, transfer, error);
-        return plan_with_copy(registry, order, transfer, error);
+        if (transfer_changes_mirroring(transfer))
+                return plan_mirroring(order, transfer);
+        r = order->kind == TRANSFER_MOVE ? plan_reading(registry, picture, order, transfer, error)
+                                         : plan_with_copy(registry, order, transfer, error);
+        return r < 0 ? r : plan_for_pair(registry, transfer, error);
 }
 
 int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleet/recovery/choice.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/registry/runs.h"
 #include "fleet/schedule/homes.h"
@@ -146,6 +147,9 @@ static IllnessSet find_harms_to_group(const Registry *registry, const CopyGroup 
                 harms &= ~ILLNESS_BIT(ILLNESS_TUNNEL);
         if (registry_group_harm(registry, group) != VOLUME_UNHARMED)
                 harms |= illness->ill & ILLNESSES_OF_DISK;
+        /* Its files have all their room, so a full disk does not harm them. */
+        if (registry_pair_of_any(registry, &group->volumes) && illness_has_broken(illness, DISK_VOLUMES))
+                harms |= illness->ill & ILLNESSES_OF_BROKEN_DISK;
         return harms;
 }
 
@@ -184,6 +188,7 @@ static bool may_get_data(const Registry *registry, const CopyGroup *group, const
 }
 
 static int find_new_home(const Registry *registry, const Picture *picture, const PictureMachine *home, Fate *fate) {
+        const RegistryPair *pair = registry_pair_of_any(registry, &fate->group.volumes);
         int best = -1;
 
         for (size_t slot = 0; slot < picture->n_slots; slot++) {
@@ -191,6 +196,9 @@ static int find_new_home(const Registry *registry, const Picture *picture, const
                 _cleanup_buffer_ Buffer why = BUFFER_INIT;
                 int rank, r;
 
+                if (pair && !(machine && str_equals(machine->id, pair->record.partner.machine) &&
+                              registry_partner_is_intact(registry, pair)))
+                        continue;
                 if (!is_better_off(registry, machine, home, fate->harms) ||
                     !may_get_data(registry, &fate->group, machine) ||
                     illness_of(registry, machine->id)->ill & ILLNESSES_OF_DISK)
@@ -226,7 +234,8 @@ static FateKind judge_with_data(const Registry *registry, const PictureUnit *uni
         const Illness *illness = illness_of(registry, unit->target->id);
         const CopyGroup *group = &fate->group;
         const Party party = survey(registry, &group->users, unit->target->id);
-        const bool is_unreadable = registry_group_harm(registry, group) == VOLUME_HARM_UNREADABLE;
+        const bool is_unreadable = registry_group_harm(registry, group) == VOLUME_HARM_UNREADABLE &&
+                                   !registry_pair_of_any(registry, &group->volumes);
 
         if (!recovery_is_wanted(group) || !str_equals(home_of(registry, group), unit->target->id))
                 return FATE_UNHARMED;

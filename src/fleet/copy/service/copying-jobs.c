@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "fleet/copy/keep.h"
 #include "fleet/registry/illness.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/same-data.h"
 #include "fleet/unit/application-keys.h"
 
@@ -39,8 +40,11 @@ static bool may_hold(const JobView *view, const CopyGroup *group, const Registry
  */
 static bool is_unfit(const JobView *view, const CopyGroup *group, const RegistryMachine *machine, bool has_copy) {
         const bool is_home = str_equals(machine->id, view->machine);
+        const RegistryPair *pair = registry_pair_of_any(view->registry, &group->volumes);
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
 
+        if (pair) /* a copy on a third machine outlasts the loss of both */
+                return pair_record_member(&pair->record, machine->id);
         if (group->recover_after == 0)
                 return !has_copy && (is_home || !copy_group_could_run(view->picture, group, machine->id));
         return machine->record.applications < APPLICATIONS_RECOVER || is_home ||
@@ -284,6 +288,12 @@ static json_t *generations_before(const Transfer *transfer) {
         return take_ptr(volumes);
 }
 
+static int add_place(const Transfer *transfer, json_t *job) {
+        return transfer_has_pair(transfer) && json_object_set_new(job, "into", transfer_describe_place(transfer)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
 static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
         const Transfer *transfer = &known->record;
         _cleanup_copy_group_ CopyGroup group = {0};
@@ -297,6 +307,8 @@ static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
                         "holders", list_holders(view, &group, transfer->to, false), "copy", transfer->copy, "transfer",
                         transfer->id, "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index,
                         "final", transfer->step == STEP_FINISHING, "sources", transfer->sources);
+        if (add_place(transfer, job) < 0)
+                return NULL;
         return explain_holders(view, &group, transfer->to, job) < 0 ? NULL : take_ptr(job);
 }
 
@@ -313,17 +325,18 @@ static json_t *list_sizes(const JobView *view, const Transfer *transfer) {
 
 static json_t *aside_job(const JobView *view, const Transfer *transfer) {
         const bool clears = transfer->step == STEP_CLEARING;
+        const bool keeps = transfer_has_pair(transfer) && !transfer->leaves_pair;
 
-        return json_pack("{ss,sI,so,ss+,ss,so*}", "do", "aside", "generation", (json_int_t)transfer->generation,
+        return json_pack("{ss,sI,so,ss+,ss,so*,sb}", "do", "aside", "generation", (json_int_t)transfer->generation,
                          "volumes", generations_before(transfer), "id", transfer->id,
                          clears ? COPY_REPLACED_SUFFIX : COPY_ASIDE_SUFFIX, "reason",
                          copy_reason_names[clears ? COPY_REPLACED : COPY_SET_ASIDE], "sizes",
-                         clears ? list_sizes(view, transfer) : NULL);
+                         clears && !keeps ? list_sizes(view, transfer) : NULL, "keeps", keeps);
 }
 
 /* Data goes back only where its volume's record is again what it was. */
 static json_t *sweeping_job(const JobView *view, const Transfer *transfer) {
-        json_auto_t *back = json_object();
+        json_auto_t *back = json_object(), *job = NULL;
         const char *name;
         json_t *before;
 
@@ -331,11 +344,13 @@ static json_t *sweeping_job(const JobView *view, const Transfer *transfer) {
                 const RegistryVolume *volume = registry_volume(view->registry, name);
 
                 if (volume && volume_is_settled_on(&volume->record, transfer->epoch, view->machine) &&
+                    !registry_pair_of(view->registry, name) &&
                     json_object_set_new(back, name, json_integer((json_int_t)volume->record.generation)) < 0)
                         return NULL;
         }
-        return json_pack("{ss,so,ss,sI,sO}", "do", "sweep", "volumes", generations_before(transfer), "transfer",
-                         transfer->id, "generation", (json_int_t)transfer->generation, "back", back);
+        job = json_pack("{ss,so,ss,sI,sO}", "do", "sweep", "volumes", generations_before(transfer), "transfer",
+                        transfer->id, "generation", (json_int_t)transfer->generation, "back", back);
+        return add_place(transfer, job) < 0 ? NULL : take_ptr(job);
 }
 
 json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {

@@ -4,15 +4,32 @@
 #include <errno.h>
 
 #include "base/app-labels.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/unit/container-use.h"
 
 const RegistryNote *standby_find_copy(const JobView *view, const CopyGroup *group) {
         const RegistryNote *copy = group->recover_after > 0 ? job_current_copy(view, group) : NULL;
         const RegistryVolume *volume = registry_volume(view->registry, group->volumes.items[0]);
 
-        if (!copy || !volume || str_equals(volume->record.machine, view->machine))
+        if (!copy || !volume || registry_pair_of(view->registry, volume->name) ||
+            str_equals(volume->record.machine, view->machine))
                 return NULL;
         return str_equals(copy->machine, view->machine) ? copy : NULL;
+}
+
+bool standby_is_partner(const JobView *view, const CopyGroup *group) {
+        map_foreach (registry_pairs(view->registry), entry) {
+                const PairRecord *record = &((const RegistryPair *)entry->value)->record;
+
+                if (pair_record_member(record, view->machine) != &record->partner)
+                        continue;
+                for (size_t i = 0; i < group->volumes.length; i++)
+                        if (pair_volumes_find(&record->volumes, group->volumes.items[i]))
+                                return true;
+                if (record->switched == 0 && string_list_contains(&group->volumes, record->subject))
+                        return true;
+        }
+        return false;
 }
 
 json_t *standby_list_arriving(const JobView *view) {

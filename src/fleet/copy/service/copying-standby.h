@@ -14,3 +14,6 @@ json_t *standby_list_arriving(const JobView *view);
 
 /* The job "images" for the group's present units. It is "unknown" if `known` lacks a bundle. NULL without memory. */
 json_t *job_for_images(const JobView *view, const CopyGroup *group, const json_t *known);
+
+/* Whether this machine is the partner of the group's mirror. It then needs the images, but no ready copy. */
+bool standby_is_partner(const JobView *view, const CopyGroup *group);

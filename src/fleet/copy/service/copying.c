@@ -381,7 +381,7 @@ static bool waits_for_units(Copying *copying, const Transfer *transfer) {
         json_t *record;
 
         if (transfer->step == STEP_SENDING || transfer->step == STEP_SWEEPING || transfer->kind == TRANSFER_DISCARD ||
-            (transfer->step == STEP_FINISHING && transfer->kind != TRANSFER_MOVE))
+            (transfer->step == STEP_FINISHING && !transfer_relocates(transfer)))
                 return false;
         json_object_foreach (transfer->volumes, name, record)
                 if (copying->events->is_in_use(copying->userdata, name)) {
@@ -399,7 +399,7 @@ static void tend_transfer(Copying *copying, const JobView *view, const RegistryT
                 return;
         /* A move that fails while its units are stopped lets them run again. */
         task->persists = transfer->record.kind != TRANSFER_COPY &&
-                         !(transfer->record.kind == TRANSFER_MOVE && transfer->record.step == STEP_FINISHING);
+                         !(transfer_relocates(&transfer->record) && transfer->record.step == STEP_FINISHING);
         if (may_try(task) && !waits_for_units(copying, &transfer->record)) {
                 if (json_object_get(job, "pauseMsec"))
                         try_copy(task, job, view);
@@ -601,10 +601,13 @@ static int tend_held_groups(Copying *copying, const JobView *view, const Task *t
                 if (copy_group_of(view->picture, asks->volumes.items[0], &group) < 0 ||
                     string_list_add_all(&seen, &group.volumes) < 0)
                         return -ENOMEM;
+                if (standby_is_partner(view, &group))
+                        tend_images(copying, view, &group, json_object_get(job, "images"));
                 copy = standby_find_copy(view, &group);
                 if (!copy)
                         continue;
-                tend_images(copying, view, &group, json_object_get(job, "images"));
+                if (!standby_is_partner(view, &group))
+                        tend_images(copying, view, &group, json_object_get(job, "images"));
                 task = want_standby_task(copying, REGISTRY_JOB_READY, &group);
                 update = json_pack("{ss,ss,sO}", "do", "ready", "copy", copy->name, "volumes", copy->manifest.volumes);
                 if (!task || json_object_update(json_object_get(job, "kept"), copy->manifest.volumes) < 0)
@@ -632,7 +635,8 @@ static void tend_standby(Copying *copying, const JobView *view) {
         }
         if (!registered || !task || !arriving || tend_held_groups(copying, view, task, arriving, job) < 0)
                 return;
-        if (json_object_size(json_object_get(job, "kept")) == 0 && !copying->copier->stands_by(copying->copier))
+        if (json_object_size(json_object_get(job, "kept")) == 0 &&
+            json_array_size(json_object_get(job, "images")) == 0 && !copying->copier->stands_by(copying->copier))
                 return;
         if (json_object_update_missing(json_object_get(job, "kept"), arriving) == 0)
                 repeat_job(task, job);
