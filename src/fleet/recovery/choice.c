@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/text.h"
 #include "fleet/registry/illness.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/schedule.h"
@@ -64,8 +65,12 @@ static int move_if_bound_for(const Registry *registry, const Picture *picture, c
                              const char *holder, Picture *after) {
         const VolumeFence *fence = registry_fence(registry, volume);
         _cleanup_copy_group_ CopyGroup group = {0};
+        const RegistryPair *pair = registry_pair_of(registry, volume->name);
         const RegistryNote *copy;
 
+        if (pair)
+                return str_equals(pair->record.partner.machine, holder) ? picture_set_home(after, volume->name, holder)
+                                                                        : 0;
         if (!fence || !fence->is_proven || fence->copy_rank == 0)
                 return 0;
         if (copy_group_of(picture, volume->name, &group) < 0)
@@ -117,7 +122,7 @@ static int check_holder(const Registry *registry, const Picture *picture, const 
         if (r > 0)
                 return error_set(why, -EAGAIN, "%s, counting all that moves when its home is lost",
                                  buffer_string(&misfit));
-        return registry_check_holder(registry, group, copy, why);
+        return registry_check_images(registry, group, copy->machine, why);
 }
 
 /* ---- the group and its home ---- */
@@ -172,6 +177,32 @@ static int check_home(const Registry *registry, const CopyGroup *group, uint64_t
         }
         *ret_rank = rank;
         return 0;
+}
+
+int recovery_check_partner(const Registry *registry, const Picture *picture, const CopyGroup *group,
+                           const RegistryPair *pair, Error *why) {
+        const char *partner = pair->record.partner.machine;
+        const Illness *illness = registry_illness(registry_machine(registry, partner));
+        _cleanup_buffer_ Buffer misfit = BUFFER_INIT;
+        int r;
+
+        if (check_group(registry, group, why) < 0)
+                return -EAGAIN;
+        if (!registry_partner_is_intact(registry, pair))
+                return error_set(why, -EAGAIN, "its partner %s may lack writes", partner);
+        for (size_t i = 0; i < group->volumes.length; i++)
+                if (registry_pair_of(registry, group->volumes.items[i]) != pair)
+                        return error_set(why, -EAGAIN, "volume %s is not in its mirror yet", group->volumes.items[i]);
+        if (illness->ill & (ILLNESSES_OF_BROKEN_DISK | ILLNESSES_OF_ENGINE))
+                return error_set(why, -EAGAIN, "%s %s", partner, illness_phrase(illness->ill));
+        if (registry_machine(registry, partner)->cordon == CORDON_DRAINING)
+                return error_set(why, -EAGAIN, "%s is drained", partner);
+        r = find_misfit_after_loss(registry, picture, group, partner, &misfit);
+        if (r < 0)
+                return r;
+        if (r > 0)
+                return error_set(why, -EAGAIN, "%s, counting all that moves when its home is lost", text_of(&misfit));
+        return registry_check_images(registry, group, partner, why);
 }
 
 int recovery_choose(const Registry *registry, const Picture *picture, const CopyGroup *group,

@@ -50,8 +50,11 @@ static bool has_other_instance(const Loss *loss, const char *name) {
 /* A person can also recover from a copy that lacks some of the group's volumes, so each is looked at by itself. */
 static uint64_t find_lost_seconds(const Loss *loss, const CopyGroup *group, const char *volume) {
         const char *pattern = picture_same_data(loss->picture, volume);
+        const RegistryPair *pair = registry_pair_of(loss->registry, volume);
         Usec age = USEC_INFINITY;
 
+        if (pair && registry_partner_is_intact(loss->registry, pair) && survives(loss, pair->record.partner.machine))
+                return 0;
         map_foreach (registry_copies(loss->registry), entry) {
                 const RegistryNote *copy = entry->value;
                 const char *name = pattern ? replicas_name_in(&copy->manifest, pattern) : volume;
@@ -66,26 +69,41 @@ static uint64_t find_lost_seconds(const Loss *loss, const CopyGroup *group, cons
         return max_of(age / USEC_PER_SEC, (uint64_t)1);
 }
 
+static int go_on_at(const Loss *loss, const CopyGroup *group, const char *machine, const char *reason, ForecastRow *row,
+                    Cost *cost) {
+        cost->outage = OUTAGE_RECOVERS;
+        cost->seconds = recovery_seconds(loss->registry, group);
+        free(row->to);
+        free(row->reason);
+        row->to = strdup(machine);
+        row->reason = strdup(reason);
+        row->choice = (Choice){.kind = CHOICE_OTHER};
+        row->homeless = false;
+        return row->to && row->reason ? 0 : -ENOMEM;
+}
+
+/* A group of which any volume is mirrored never recovers from a copy by itself. */
 static int judge_data(const Loss *loss, const CopyGroup *group, ForecastRow *row, Cost *cost) {
+        const RegistryPair *pair = registry_pair_of_any(loss->registry, &group->volumes);
         const RegistryNote *copy = NULL;
 
         for (size_t i = 0; i < group->volumes.length; i++)
                 cost->lost_seconds =
                         max_of(cost->lost_seconds, find_lost_seconds(loss, group, group->volumes.items[i]));
         cost->outage = cost->lost_seconds == COST_ALL_DATA ? OUTAGE_MACHINE : OUTAGE_PERSON;
+        if (pair) {
+                const int r = recovery_check_partner(loss->registry, loss->picture, group, pair, NULL);
+
+                if (r < 0 || !survives(loss, pair->record.partner.machine))
+                        return r == -ENOMEM ? r : 0;
+                return go_on_at(loss, group, pair->record.partner.machine, "its mirror has all its data there", row,
+                                cost);
+        }
         if (group->recover_after > 0 && recovery_choose(loss->registry, loss->picture, group, &copy, NULL) == -ENOMEM)
                 return -ENOMEM;
         if (!copy || !survives(loss, copy->machine))
                 return 0;
-        cost->outage = OUTAGE_RECOVERS;
-        cost->seconds = recovery_seconds(loss->registry, group);
-        free(row->to);
-        free(row->reason);
-        row->to = strdup(copy->machine);
-        row->reason = strdup("its data recovers by itself from the copy there");
-        row->choice = (Choice){.kind = CHOICE_OTHER};
-        row->homeless = false;
-        return row->to && row->reason ? 0 : -ENOMEM;
+        return go_on_at(loss, group, copy->machine, "its data recovers by itself from the copy there", row, cost);
 }
 
 /*
