@@ -67,7 +67,7 @@ struct Engine {
         bool has_to_record;      /* a state may tell of a finished run or a host name that has no record */
         uint64_t loads;          /* registry_loads() when it last looked */
         Usec trials_next;        /* when a trial, the proof of a move or a recovery has to be looked at; 0: none has */
-        bool proving;            /* a move waits for the states of its units */
+        bool proving;            /* a move or a mirror waits for the states of its units */
         bool has_ill_machine;    /* as of the last pass: any state may then change a unit's fate */
         Absences absences;
         Usec regained;           /* see RecoveryTerms */
@@ -120,6 +120,9 @@ bool engine_has_volumes(const Engine *engine);
 /* engine-transfers.c: takes copies, moves and recoveries from step to step. After engine_tend_runs(). -ENOMEM. */
 int engine_tend_transfers(Engine *engine, const Picture *picture);
 bool engine_has_transfers(const Engine *engine);
+
+/* engine-pairs.c: makes, changes and ends mirrors. After engine_tend_transfers(). -ENOMEM. */
+int engine_tend_pairs(Engine *engine, const Picture *picture);
 
 /* engine-recovery.c: orders the recoveries that are due. After engine_tend_runs(). -ENOMEM. */
 int engine_tend_recoveries(Engine *engine, const Picture *picture);

@@ -205,11 +205,12 @@ static int tend_volume(Engine *engine, const Picture *picture, const char *name)
 
         if (!may_be_absent(engine, name) || is_being_recovered(engine->registry, name))
                 return 0;
-        if (registry_pair_of(engine->registry, name)) /* its partner takes over, or else a person decides */
-                return 0;
         if (copy_group_of(picture, name, &group) < 0)
                 return -ENOMEM;
         absence = absences_find(&engine->absences, engine->registry, &group);
+        if (registry_pair_of_any(engine->registry,
+                                 &group.volumes)) /* its partner takes over, or else a person decides */
+                return 0;
         if (!absence || group.recover_after == 0 || !str_equals(group.volumes.items[0], name))
                 return 0;
         r = order_recovery(engine, picture, &group, absence, &wait);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fleet/registry/illness.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/roll.h"
 #include "fleet/registry/runs.h"
 #include "fleet/registry/volumes.h"
@@ -130,6 +131,7 @@ static bool lease_is_outdated(const Engine *engine) {
                 return false;
         if (machine->record.applications >= APPLICATIONS_ROLES)
                 return engine->cluster->picture.with_passthrough > 0 || engine->cluster->picture.with_same_data > 0 ||
+                       engine->cluster->picture.with_mirrors > 0 || registry_pairs(engine->registry)->length > 0 ||
                        registry_has_ill_machine(engine->registry);
         if (machine->record.applications >= APPLICATIONS_KEYS)
                 return engine->cluster->picture.with_paths > 0 || engine->cluster->picture.with_routes > 0 || engine->cluster->picture.with_guards > 0;
@@ -400,7 +402,7 @@ static void engine_make_plan(Engine *engine) {
                 r = engine_tend_volumes(engine, picture) ?: engine_replace_replicas(engine, picture);
         if (r >= 0)
                 r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture) ?: engine_tend_network(engine, picture);
-        if (r < 0 || engine_tend_recoveries(engine, picture) < 0 || engine_relieve(engine, picture) < 0)
+        if (r < 0 || engine_tend_pairs(engine, picture) < 0 || engine_tend_recoveries(engine, picture) < 0 || engine_relieve(engine, picture) < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
 }

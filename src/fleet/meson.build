@@ -11,6 +11,7 @@ subdir('copy/service')
 subdir('network')
 subdir('recovery')
 subdir('relief')
+subdir('pair/plan')
 subdir('pair/service')
 subdir('pair/local')
 subdir('secrets')
@@ -30,6 +31,7 @@ fleet_sources = files(
   'engine-metrics.c',
   'engine-move.c',
   'engine-network.c',
+  'engine-pairs.c',
   'engine-recovery.c',
   'engine-relief.c',
   'engine-replicas.c', 'engine-rollback.c',
@@ -48,7 +50,7 @@ fleet_sources = files(
   'timing.c',
   'voters.c',
 )
-fleet_dependencies = [fleet_api_dep, fleet_keys_dep, fleet_copy_service_dep, fleet_pair_service_dep, fleet_pair_local_dep, fleet_agent_local_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
+fleet_dependencies = [fleet_api_dep, fleet_keys_dep, fleet_copy_service_dep, fleet_pair_plan_dep, fleet_pair_service_dep, fleet_pair_local_dep, fleet_agent_local_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
 libfleet = static_library('fleet', fleet_sources, include_directories: source_root, dependencies: fleet_dependencies)
 fleet_dep = declare_dependency(link_with: libfleet, dependencies: fleet_dependencies)
 
