@@ -350,6 +350,10 @@ static void api_metrics(void *userdata, Buffer *text) {
         engine_write_metrics(((FleetServer *)userdata)->engine, clock_monotonic(), clock_wall(), text);
 }
 
+static const char *api_volumes_folder(void *userdata) {
+        return local_volumes_folder(&((FleetServer *)userdata)->volumes);
+}
+
 static char *api_volume_files(void *userdata, const char *name) {
         return local_volumes_files(&((FleetServer *)userdata)->volumes, name);
 }
@@ -686,6 +690,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .troubled = api_troubled,
                 .metrics = api_metrics,
                 .volume_files = api_volume_files,
+                .volumes_folder = api_volumes_folder,
                 .userdata = server,
                 .changes = 1,
         };

@@ -39,6 +39,7 @@ typedef struct FleetApi {
         bool (*troubled)(void *userdata);    /* the store has not taken this machine's last renewals */
         void (*metrics)(void *userdata, Buffer *text); /* appends what the engine knows of itself */
         char *(*volume_files)(void *userdata, const char *name); /* where they would be on this machine; a heap string or NULL */
+        const char *(*volumes_folder)(void *userdata); /* of the container engine; may be NULL */
         void *userdata;
         bool measuring;             /* a worker thread adds up the sizes of volumes */
         unsigned looks;             /* threads that try ports */

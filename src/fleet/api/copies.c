@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "fleet/api/mirrors.h"
 #include "fleet/api/recovery.h"
 #include "fleet/copy/keep.h"
 #include "fleet/registry/same-data.h"
@@ -258,7 +259,8 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
         else if (write_copy(json, registry, standing.copy, subject) < 0)
                 return -ENOMEM;
         if (write_list(json, registry, "copies", subject) < 0 ||
-            fleet_write_recovery(json, registry, picture, &group, name) < 0)
+            fleet_write_recovery(json, registry, picture, &group, name) < 0 ||
+            fleet_write_mirror(json, registry, picture, &group, name) < 0)
                 return -ENOMEM;
         json_key(json, "transfers");
         return fleet_write_transfers(json, registry, name);

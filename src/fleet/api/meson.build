@@ -31,6 +31,7 @@ fleet_api_sources = files(
   'metrics-backups.c',
   'metrics-troubles.c',
   'metrics.c',
+  'mirrors.c',
   'network.c',
   'old-clients.c',
   'orders.c',
@@ -63,8 +64,8 @@ fleet_api_sources = files(
   'writers.c',
 )
 libfleet_api = static_library('fleet-api', fleet_api_sources, include_directories: source_root,
-                              dependencies: [net_dep, container_log_dep, fleet_relief_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
-fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_relief_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+                              dependencies: [net_dep, container_log_dep, fleet_relief_dep, fleet_pair_plan_dep, fleet_pair_local_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_relief_dep, fleet_pair_plan_dep, fleet_pair_local_dep, fleet_entrance_dep, fleet_agent_local_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
 
 unit_tests += [{'folder': 'fleet/api', 'dependencies': [fleet_api_dep], 'names': ['failure', 'firewalls', 'json-fault', 'json-shape', 'triggered']}]
 fuzzers += [{'name': 'firewalls', 'dependencies': [fleet_api_dep]}, {'name': 'json-fault', 'dependencies': [fleet_api_dep]}]

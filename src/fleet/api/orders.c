@@ -3,6 +3,7 @@
 
 #include "fleet/api/asker.h"
 #include "fleet/api/handlers.h"
+#include "fleet/api/mirrors.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
@@ -60,6 +61,7 @@ static void write_machine(const FleetApi *api, JsonWriter *json, const Picture *
         json_field_string(json, "hostname", known && known->record.hostname ? known->record.hostname : "");
         json_field_string(json, "state", cordon_to_string(machine->cordon));
         json_field_bool(json, "rebooting", known && known->rebooting);
+        fleet_write_lone_mirrors(json, api->registry, machine->id);
         if (machine->disk_full)
                 json_field_string(json, "diskFull", machine->disk_full);
         if (machine->only_votes)

@@ -73,6 +73,26 @@ static int write_outlook(JsonWriter *json, const Registry *registry, const Pictu
         return 0;
 }
 
+static int write_mirrored_outlook(JsonWriter *json, const Registry *registry, const Picture *picture,
+                                  const CopyGroup *group, const RegistryPair *pair) {
+        const RegistryMachine *home = registry_machine(registry, pair->record.home.machine);
+        Error why = ERROR_NONE;
+        const int r = recovery_check_partner(registry, picture, group, pair, &why);
+
+        if (r == -ENOMEM)
+                return r;
+        json_field_object(json, "recovery");
+        json_field_u64(json, "afterSec", recovery_seconds(registry, group));
+        json_field_string(json, "to", r >= 0 ? pair->record.partner.machine : "");
+        json_field_string(json, "slow", "");
+        if (r < 0)
+                write_state(json, recovery_is_wanted(group) ? "held" : "idle", why.text);
+        else
+                write_state(json, home && home->present ? "ready" : "waiting", "");
+        json_end_object(json);
+        return 0;
+}
+
 void fleet_write_jobs(JsonWriter *json, const Registry *registry, const Picture *picture, const char *volume) {
         const ApplicationName application = recorder_application_of_volume(registry, picture, volume);
 
@@ -115,6 +135,8 @@ static int write_recovered(JsonWriter *json, const Registry *registry, const Pic
 
 int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                          const char *name) {
+        const RegistryPair *pair = registry_pair_of_any(registry, &group->volumes);
+
         json_field_array(json, "recovered");
         map_foreach (registry_transfers(registry), entry) {
                 const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
@@ -125,6 +147,8 @@ int fleet_write_recovery(JsonWriter *json, const Registry *registry, const Pictu
                         return -ENOMEM;
         }
         json_end_array(json);
+        if (pair && pair_record_is_readable(&pair->record) && group->recover_after > 0)
+                return write_mirrored_outlook(json, registry, picture, group, pair);
         return group->recover_after > 0 ? write_outlook(json, registry, picture, group, registry_volume(registry, name))
                                         : 0;
 }

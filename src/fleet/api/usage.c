@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/api/mirrors.h"
 #include "fleet/api/readiness.h"
 #include "net/url.h"
 #include "units/supervisor/unit-usage.h"
@@ -142,6 +143,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         if (routes_have_only_ipv6())
                 json_field_bool(json, "onlyIPv6", true);
         fleet_write_readiness(json, api->state_dir);
+        if (api->volumes_folder)
+                fleet_write_offer(json, api->registry, api->machine, api->volumes_folder(api->userdata));
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
         json_field_array(json, "disks");

@@ -7,7 +7,9 @@
 
 #include "base/json.h"
 #include "fleet/api/write.h"
+#include "fleet/pair/changes.h"
 #include "fleet/registry/copies.h"
+#include "fleet/registry/pairs.h"
 #include "fleet/registry/volumes.h"
 
 enum { STATUS_TOO_EARLY = 425 };
@@ -114,11 +116,62 @@ static void describe_order(FleetWrite *write, VolumeOrder order, const char *mac
                 write->event = recorder_draft(api->registry, EVENT_CLASS_CHANGES, &event, "was %s", event.action);
 }
 
+/* Whether a person may choose the data that the mirror has on that machine. */
+static int check_choice(const Registry *registry, const RegistryPair *pair, const char *machine,
+                        const VolumeCase *volume, Error *error) {
+        const RegistryMachine *known = registry_machine(registry, machine);
+        const PairReport *report = registry_pair_report(registry, machine, pair->name);
+
+        if (volume_judge(volume).kind == VERDICT_READY)
+                return error_set(error, -EINVAL,
+                                 "volume %s is mirrored, and works. \"faering volume move\" changes its home",
+                                 volume->name);
+        if (registry_partner_is_intact(registry, pair))
+                return error_set(error, -EINVAL, "volume %s goes on by itself in a moment, with all its writes",
+                                 volume->name);
+        if (!known || !known->present)
+                return error_set(error, -EINVAL, "machine %s is away, and must run to adopt the volume", machine);
+        if (!report->is_whole || report->standing.since < pair_record_member(&pair->record, machine)->since)
+                return error_set(error, -EINVAL,
+                                 "the mirror's disk on %s has failed, or was in the middle of catching up. \"faering "
+                                 "volume recover\" starts from a copy",
+                                 machine);
+        return 0;
+}
+
+/* The volumes' records follow that of the pair. */
+static void adopt_mirror(FleetApi *api, HttpRequest *request, const RegistryPair *pair, const char *machine,
+                         const VolumeCase *volume) {
+        PairRecord next = pair->record;
+        Error error = ERROR_NONE;
+        FleetWrite *write;
+
+        if (check_choice(api->registry, pair, machine, volume, &error) < 0) {
+                fleet_fail(request, 409, error.text);
+                return;
+        }
+        write = fleet_write_new(api, request, volume->name, 204);
+        if (!write)
+                return;
+        pair_choose_home(&next, machine, registry_epoch(api->registry),
+                         (uint64_t)max_of(clock_wall(), (WallUsec)0) / USEC_PER_MSEC);
+        describe_order(write, VOLUME_ORDER_ADOPT, machine);
+        fleet_write_check_sent(write, registry_swap_pair(api->registry, pair, &next, on_written, write));
+}
+
+/* A machine without the mirror's files can only have plain data to adopt. */
+static bool has_mirror_files(const Registry *registry, const RegistryPair *pair, const char *machine) {
+        const PairReport *report = pair ? registry_pair_report(registry, machine, pair->name) : NULL;
+
+        return report && report->has_files && pair_record_member(&pair->record, machine);
+}
+
 static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {
         const RegistryVolume fresh = {.name = (char *)(uintptr_t)json_text(body, "name"),
                                       .record = {VOLUME_REMOVED, "", 0, ""}};
         const RegistryVolume *known = registry_volume(api->registry, fresh.name) ?: &fresh;
         const json_t *index = json_object_get(body, "index");
+        const RegistryPair *pair = registry_pair_of(api->registry, fresh.name);
         _cleanup_volume_case_ VolumeCase volume = {0};
         Error error = ERROR_NONE;
         FleetWrite *write;
@@ -144,6 +197,10 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
         }
         if (registry_volume_case(api->registry, known, &volume) < 0) {
                 fleet_fail(request, 500, "out of memory");
+                return;
+        }
+        if (order == VOLUME_ORDER_ADOPT && has_mirror_files(api->registry, pair, json_text(body, "machine"))) {
+                adopt_mirror(api, request, pair, json_text(body, "machine"), &volume);
                 return;
         }
         r = volume_order(&volume, order, json_text(body, "machine"),

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 
+#include "fleet/api/mirrors.h"
 #include "fleet/api/recovery.h"
+#include "fleet/pair/plan/outlook.h"
 #include "fleet/registry/same-data.h"
 #include "fleet/schedule/teams.h"
 #include "fleet/unit/application-keys.h"
@@ -34,6 +36,7 @@ static int judge_name(const Registry *registry, const Picture *picture, const ch
                 return -ENOMEM;
         *ret = volume_judge(&volume).kind;
         volume_describe(&volume, *ret, why);
+        *ret = mirror_amend_verdict(registry, name, *ret, why);
         return buffer_failed(why);
 }
 
@@ -123,6 +126,8 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
         if (unit_requirements_read(file, name, &requirements) < 0)
                 return -ENOMEM;
         if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
+                return -EINVAL;
+        if (requirements.copying.mirror > 0 && fleet_admit_mirrored(name, error) < 0)
                 return -EINVAL;
         key = unit_new_form(&requirements);
         older = key ? fleet_name_below(api->registry, level_of_new_form(&requirements)) : NULL;

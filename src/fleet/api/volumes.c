@@ -4,6 +4,7 @@
 #include "fleet/api/copies.h"
 #include "fleet/api/recovery.h"
 #include "fleet/api/volume-waits.h"
+#include "fleet/pair/plan/outlook.h"
 #include "fleet/registry/illness.h"
 #include "fleet/registry/same-data.h"
 #include "fleet/volume/describe.h"
@@ -116,8 +117,9 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
                 json_field_bool(json, "earlierEpoch", true);
         if (*registry_epoch(registry))
                 fleet_write_jobs(json, registry, picture, name);
-        json_field_string(json, "state", volume_verdict_word(kind));
         volume_describe(&volume, kind, &text);
+        kind = mirror_amend_verdict(registry, name, kind, &text);
+        json_field_string(json, "state", volume_verdict_word(kind));
         write_text(json, "why", &text);
         volume_describe_unheard(&volume, &text);
         write_text(json, "unasked", &text);
