@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "illness.h"
+#include "pairs.h"
 #include "transfers.h"
 
 #define TEMPORARY (-EAGAIN)
@@ -44,6 +45,13 @@ struct CopierJob {
 
 static FakeDirectory *directory_of(const CopierJob *job, Machine *machine, size_t volume) {
         return fake_volume_directory(&machine->disk, job->volumes[volume]);
+}
+
+/* Where the job's transfer puts the volume. NULL: in a mirror that is not mounted. */
+static FakeDirectory *receiving_directory(const CopierJob *job, Machine *machine, size_t volume) {
+        if (json_object_get(job->json, "into"))
+                return pairs_receiving_place(machine, job->json, job->volumes[volume]);
+        return directory_of(job, machine, volume);
 }
 
 static bool has_data(const FakeDirectory *directory) {
@@ -165,8 +173,10 @@ static int choose_holder(CopierJob *job, Error *error) {
 
 static int open_volume(CopierJob *job, size_t volume, Error *error) {
         const uint64_t generation = json_amount(job->json, "generation");
-        FakeDirectory *directory = directory_of(job, job->holder, volume);
+        FakeDirectory *directory = receiving_directory(job, job->holder, volume);
 
+        if (!directory || (!json_object_get(job->json, "into") && pairs_is_noted(job->holder, job->volumes[volume])))
+                return error_set(error, TEMPORARY, "the mirror is in the way, or is not mounted");
         if (json_amount(job->holder->shelf->committed, json_text(job->json, "transfer")) >=
             json_amount(job->json, "asked"))
                 return ENDED;
@@ -177,9 +187,9 @@ static int open_volume(CopierJob *job, size_t volume, Error *error) {
 }
 
 static int commit_volume(CopierJob *job, size_t volume, Error *error) {
-        FakeDirectory *directory = directory_of(job, job->holder, volume);
+        FakeDirectory *directory = receiving_directory(job, job->holder, volume);
 
-        if (directory->incoming != json_amount(job->json, "generation"))
+        if (!directory || directory->incoming != json_amount(job->json, "generation"))
                 return error_set(error, TEMPORARY, "the volume is no longer what was being filled");
         directory->data = json_amount(job->stamps, job->volumes[volume]);
         directory->whole = true;
@@ -260,6 +270,8 @@ static int aside_step(CopierJob *job) {
                 return ENDED;
         }
         directory = directory_of(job, job->shelf->machine, job->step);
+        if (pairs_is_noted(job->shelf->machine, job->volumes[job->step]) && !json_flag(job->json, "keeps"))
+                return AGAIN;
         if (!has_data(directory) || (directory->incoming == json_amount(job->json, "generation") && directory->whole))
                 return AGAIN;
         if (directory->incoming == 0 || directory->whole) {
@@ -267,7 +279,8 @@ static int aside_step(CopierJob *job) {
 
                 (void)json_object_update_recursive(job->shelf->asides, added);
         }
-        *directory = (FakeDirectory){0};
+        if (!json_flag(job->json, "keeps"))
+                *directory = (FakeDirectory){0};
         return AGAIN;
 }
 
@@ -311,9 +324,10 @@ static int sweep_step(CopierJob *job) {
                 commit_aside(job, id, copy_reason_names[COPY_REPLACED]);
                 return ENDED;
         }
-        directory = directory_of(job, job->shelf->machine, job->step);
-        if (directory->incoming == json_amount(job->json, "generation"))
+        directory = receiving_directory(job, job->shelf->machine, job->step);
+        if (directory && directory->incoming == json_amount(job->json, "generation"))
                 *directory = (FakeDirectory){0};
+        directory = directory_of(job, job->shelf->machine, job->step);
         if (json_object_size(json_object_get(job->json, "back")) > 0)
                 put_back(job, id, job->volumes[job->step], directory);
         return AGAIN;

@@ -18,7 +18,7 @@ sim_fleet_sources = files(
   'main.c',
   'network.c',
   'old-release.c',
-  'pair-host.c',
+  'pair-data.c', 'pair-host.c',
   'pair-watch.c',
   'pairs.c',
   'people.c',

@@ -31,7 +31,9 @@ typedef struct Job {
         Side *side;
         PairJob kind;
         const PairAct *act;
-        uint64_t generation;
+        Machine *machine; /* the side may be another's if the job needs no DRBD */
+        PairRecord record;
+        char name[PAIR_NAME_MAX + 1];
         bool has_asked;     /* its promotion has called the handler */
         PairJobEnded ended; /* NULL: a handler runs it */
         void *userdata;
@@ -62,8 +64,14 @@ void side_look(const Side *side, PairDevice *ret) {
         *ret = (PairDevice){.drbd = side->node->state,
                             .mounted = side->shown,
                             .has_files = side->node->has_files,
+                            .since = side->node->has_files ? side->since : 0,
                             .is_aborting = is_aborting(side)};
         TEXT_COPY(ret->attachment, side->attachment);
+        if (side->node->state.role == PAIR_ROLE_NONE)
+                return;
+        ret->file_size = side->file_size;
+        ret->size = world_of(side)->pairs->size;
+        ret->filled = side->filled;
 }
 
 /* ---- acts ---- */
@@ -72,11 +80,77 @@ static Outcome outcome_of(bool has_succeeded) {
         return has_succeeded ? OUTCOME_DONE : OUTCOME_FAILED;
 }
 
-static void show(Side *side, uint64_t generation) {
-        side->shown = generation;
-        for (size_t i = 0; i < GROUP_VOLUMES; i++)
-                *fake_volume_directory(&side->machine->disk, group_volumes[i]) = (FakeDirectory){
-                        .content = generation > 0 ? VOLUME_DATA : VOLUME_EMPTY, .mark = generation, .data = generation};
+static void hide(Side *side) {
+        side->shown = 0;
+        place_hide(side->machine);
+}
+
+static PairPlace *place_for(const Job *job) {
+        PairPlace *place = &job->machine->world->pairs->places[job->machine->index];
+
+        if (!str_equals(place->name, job->name))
+                place->progress = (PairProgress){0};
+        TEXT_COPY(place->name, job->name);
+        return place;
+}
+
+static bool has_own_files(const Job *job) {
+        return job->side->machine == job->machine && job->side->node->has_files &&
+               str_equals(job->side->name, job->name);
+}
+
+static Outcome create(const Job *job) {
+        Side *side = job->side;
+        PairWorld *pairs = world_of(side)->pairs;
+
+        if (side->node->has_files)
+                return outcome_of(has_own_files(job));
+        if (!drbd_create(&pairs->drbd, side->node, *job->act == PAIR_ACT_CREATE_FIRST))
+                return OUTCOME_FAILED;
+        TEXT_COPY(side->name, job->name);
+        side->since = pair_record_member(&job->record, side->machine->id)->since;
+        side->file_size = job->record.size;
+        if (*job->act == PAIR_ACT_CREATE_FIRST) {
+                pairs->size = job->record.size;
+                pairs->confirmed = (WriteSet){0};
+        }
+        return OUTCOME_DONE;
+}
+
+/* The acts on volumes wait for a frozen file system. */
+static Outcome tend_volumes(const Job *job) {
+        const bool is_mounted = has_own_files(job) && job->side->shown > 0;
+
+        if (is_mounted && (job->side->node->state.is_frozen || job->side->node->is_stale))
+                return OUTCOME_BLOCKED;
+        (void)place_for(job);
+        if (*job->act == PAIR_ACT_ARRANGE)
+                return outcome_of(place_arrange(job->machine, &job->record, is_mounted));
+        place_sweep(job->machine, &job->record, is_mounted);
+        return OUTCOME_DONE;
+}
+
+static Outcome seize(const Job *job) {
+        DrbdNode *node = job->side->node;
+
+        if (!drbd_read_meta(node) || !node->stored.is_consistent)
+                return OUTCOME_FAILED;
+        node->stored.was_up_to_date = node->stored.peer_is_outdated = true;
+        job->side->since = job->record.home.since;
+        return OUTCOME_DONE;
+}
+
+static Outcome give_up(const Job *job) {
+        if (job->record.state == PAIR_ENDED)
+                memset(place_for(job)->arrivals, 0, sizeof(place_for(job)->arrivals));
+        if (!has_own_files(job))
+                return OUTCOME_DONE;
+        if (job->side->node->is_broken)
+                return OUTCOME_FAILED;
+        if (job->record.state == PAIR_ENDED && job->side->since > job->record.spared)
+                place_check_deletion(job->machine, job->record.switched, "the mirror");
+        job->side->node->has_files = false;
+        return OUTCOME_DONE;
 }
 
 static bool promotion_waits(const Side *side) {
@@ -114,7 +188,10 @@ static Outcome mount(const Job *job) {
         if (side->is_barred)
                 return OUTCOME_FAILED;
         pairs_check_has_all(side, "is mounted");
-        show(side, job->generation);
+        place_for(job)->progress.swept = 0;
+        if (!place_arrange(side->machine, &job->record, true))
+                return OUTCOME_FAILED;
+        side->shown = job->record.generation;
         return OUTCOME_DONE;
 }
 
@@ -135,8 +212,7 @@ static Outcome do_act(Job *job) {
         switch (*job->act) {
         case PAIR_ACT_CREATE_FIRST:
         case PAIR_ACT_CREATE_BLANK:
-                return outcome_of(node->has_files ||
-                                  drbd_create(&pairs->drbd, node, *job->act == PAIR_ACT_CREATE_FIRST));
+                return create(job);
         case PAIR_ACT_NEW_ATTACHMENT:
                 (void)snprintf(side->attachment, sizeof(side->attachment), "t%" PRIu64, ++pairs->attachments);
                 side->was_in_step = false;
@@ -159,7 +235,7 @@ static Outcome do_act(Job *job) {
                 return mount(job);
         case PAIR_ACT_HIDE:
                 side->is_barred = true;
-                show(side, 0);
+                hide(side);
                 return OUTCOME_DONE;
         case PAIR_ACT_KILL:
                 side->kills += side->has_user;
@@ -175,6 +251,23 @@ static Outcome do_act(Job *job) {
                 return outcome_of(!side->is_mounted && drbd_demote(&pairs->drbd, node));
         case PAIR_ACT_DETACH:
                 return outcome_of(drbd_down(node));
+        case PAIR_ACT_ARRANGE:
+        case PAIR_ACT_SWEEP:
+                return tend_volumes(job);
+        case PAIR_ACT_ENLARGE:
+                side->file_size = job->record.size;
+                return OUTCOME_DONE;
+        case PAIR_ACT_RESIZE:
+                if (node->state.link == PAIR_LINK_CONNECTED)
+                        pairs->size = min_of(pairs->sides[0].file_size, pairs->sides[1].file_size);
+                return OUTCOME_DONE;
+        case PAIR_ACT_FILL:
+                side->filled = pairs->size;
+                return OUTCOME_DONE;
+        case PAIR_ACT_SEIZE:
+                return seize(job);
+        case PAIR_ACT_GIVE_UP:
+                return give_up(job);
         default: /* the process ends */
                 return OUTCOME_DONE;
         }
@@ -185,6 +278,7 @@ static Outcome do_act(Job *job) {
 static void job_free(Job *job) {
         world_cancel(world_of(job->side), &job->timer);
         list_unlink(&job->link);
+        pair_record_deinit(&job->record);
         free(job);
 }
 
@@ -202,13 +296,13 @@ static void on_job(World *world, Timer *timer) {
                 world_schedule(world, timer, draw_moment(job->side));
                 return;
         }
-        world_tell(world, was.side->machine, "the job %s %s", pair_jobs[was.kind].name,
+        world_tell(world, was.machine, "the job %s %s", pair_jobs[was.kind].name,
                    outcome == OUTCOME_DONE ? "is done" : "has failed");
         job_free(job);
         if (!was.ended)
                 return;
         was.ended(was.userdata, outcome == OUTCOME_DONE ? NULL : "an act has failed");
-        machine_turn(was.side->machine);
+        machine_turn(was.machine);
 }
 
 static Job *job_new(Side *side, PairJob kind) {
@@ -216,33 +310,72 @@ static Job *job_new(Side *side, PairJob kind) {
 
         if (!job)
                 abort();
-        *job = (Job){.timer = TIMER_INIT(on_job), .side = side, .kind = kind, .act = pair_jobs[kind].acts};
+        *job = (Job){.timer = TIMER_INIT(on_job),
+                     .side = side,
+                     .machine = side->machine,
+                     .kind = kind,
+                     .act = pair_jobs[kind].acts};
         list_append(&side->jobs, &job->link);
         world_schedule(world_of(side), &job->timer, draw_moment(side));
         return job;
 }
 
+static Machine *machine_of(PairHost *host) {
+        return ((PairPlace *)host)->machine;
+}
+
+/* A machine without DRBD borrows the list of jobs of a side. */
 static int start(PairHost *host, const PairOrder *order, PairJobEnded ended, void *userdata, Error *error) {
-        Side *side = (Side *)host;
+        Machine *machine = machine_of(host);
+        const bool needs_drbd =
+                order->job != PAIR_JOB_ARRANGE && order->job != PAIR_JOB_SWEEP && order->job != PAIR_JOB_GIVE_UP;
+        Side *side = pairs_side(machine);
         Job *job;
 
+        if (!side && needs_drbd)
+                return error_set(error, -ENODEV, "the kernel has no DRBD");
         if (order->job == PAIR_JOB_ABORT && is_aborting(side))
                 return error_set(error, -EBUSY, "it is being aborted already");
-        job = job_new(side, order->job);
-        job->generation = order->record->generation;
+        job = job_new(side ?: machine->world->pairs->sides, order->job);
+        job->machine = machine;
+        TEXT_COPY(job->name, order->name);
         job->ended = ended;
         job->userdata = userdata;
+        return pair_record_duplicate(order->record, &job->record);
+}
+
+static int look(PairHost *host, const char *name, _unused_ const PairRecord *record, PairDevice *ret,
+                _unused_ Error *error) {
+        const PairPlace *place = (PairPlace *)host;
+        const Side *side = pairs_side(place->machine);
+
+        *ret = (PairDevice){0};
+        if (side && str_equals(side->name, name))
+                side_look(side, ret);
+        ret->has_arrivals = place_has_arrivals(place->machine);
+        if (str_equals(place->name, name))
+                ret->progress = place->progress;
         return 0;
 }
 
-static int look(PairHost *host, _unused_ const char *name, _unused_ const PairRecord *record, PairDevice *ret,
-                _unused_ Error *error) {
-        side_look((Side *)host, ret);
+/* The model has one device, so a machine with files has room only for their growth. */
+static int offer(PairHost *host, PairOffer *ret) {
+        const Side *side = pairs_side(machine_of(host));
+        const RegistryPair *pair =
+                side && side->node->has_files ? registry_pair(world_of(side)->seen, side->name) : NULL;
+
+        *ret = (PairOffer){.room = pair && pair->record.volumes.length == 0 ? 0 : UNIT_MIRROR_MAX};
+        if (!side)
+                TEXT_COPY(ret->problem, "its kernel has no DRBD");
         return 0;
+}
+
+static void draw_secret(_unused_ PairHost *host, char ret[static PAIR_TEXT_SIZE]) {
+        text_copy(ret, PAIR_TEXT_SIZE, "secret");
 }
 
 static WallUsec read_wall(PairHost *host) {
-        return world_wall(world_of((Side *)host));
+        return world_wall(machine_of(host)->world);
 }
 
 /* ---- fence handlers ---- */
@@ -300,7 +433,7 @@ void side_call_handler(Side *side) {
                 abort();
         *handler = (Handler){.base = {.client = &side->link.base,
                                       .prefix = REGISTRY_PREFIX_DEFAULT,
-                                      .name = PAIR_NAME,
+                                      .name = side->name,
                                       .machine = side->machine->id,
                                       .look = look_for_handler,
                                       .answered = on_answered},
@@ -315,11 +448,11 @@ void side_call_handler(Side *side) {
 
 /* ---- lives ---- */
 
-static void end_jobs(Side *side, bool of_daemon) {
+static void end_jobs(Side *side, const Machine *machine, bool of_daemon) {
         list_foreach (&side->jobs, node) {
                 Job *job = container_of(node, Job, link);
 
-                if ((job->ended != NULL) == of_daemon)
+                if ((!machine || job->machine == machine) && (job->ended != NULL) == of_daemon)
                         job_free(job);
         }
 }
@@ -327,12 +460,12 @@ static void end_jobs(Side *side, bool of_daemon) {
 void side_kill_handlers(Side *side) {
         list_foreach (&side->handlers, node)
                 handler_free(container_of(node, Handler, link));
-        end_jobs(side, false);
+        end_jobs(side, NULL, false);
 }
 
 void pairs_daemon_ends(Machine *machine) {
-        if (pairs_side(machine))
-                end_jobs(pairs_side(machine), true);
+        for (size_t i = 0; machine->world->pairs && i < 2; i++)
+                end_jobs(&machine->world->pairs->sides[i], machine, true);
 }
 
 void pairs_watch_power_off(Machine *machine) {
@@ -340,6 +473,8 @@ void pairs_watch_power_off(Machine *machine) {
         PairWorld *pairs = machine->world->pairs;
         unsigned cached;
 
+        if (pairs)
+                pairs->places[machine->index].progress = (PairProgress){0};
         if (!side)
                 return;
         cached = side->node->cached;
@@ -350,71 +485,52 @@ void pairs_watch_power_off(Machine *machine) {
                 write_set_remove(&pairs->confirmed, cached);
         side->attachment[0] = '\0';
         side->is_mounted = side->is_barred = side->has_user = false;
-        show(side, 0);
-}
-
-static int look_outside(_unused_ PairHost *host, _unused_ const char *name, _unused_ const PairRecord *record,
-                        PairDevice *ret, _unused_ Error *error) {
-        *ret = (PairDevice){0};
-        return 0;
-}
-
-static int start_outside(PairHost *host, const PairOrder *order, _unused_ PairJobEnded ended, _unused_ void *userdata,
-                         Error *error) {
-        world_violate(world_of(container_of(host, PairWorld, outside)->sides), "a third machine starts the job %s",
-                      pair_jobs[order->job].name);
-        return error_set(error, -EINVAL, "it is not of the pair");
-}
-
-static WallUsec read_wall_outside(PairHost *host) {
-        return read_wall(&container_of(host, PairWorld, outside)->sides[0].host);
+        side->filled = 0;
+        hide(side);
 }
 
 PairHost *pairs_host(Machine *machine) {
-        PairWorld *pairs = machine->world->pairs;
-
-        if (!pairs)
-                return NULL;
-        pairs->outside = (PairHost){look_outside, start_outside, read_wall_outside};
-        return pairs_side(machine) ? &pairs_side(machine)->host : &pairs->outside;
+        return machine->world->pairs ? &machine->world->pairs->places[machine->index].host : NULL;
 }
 
 /* ---- the daemon's looks at the disk ---- */
 
-static VolumeDisk *touch_disk(VolumeDisk *disk) {
-        const Side *side = container_of(disk, Side, disk);
-
-        if (side->shown > 0 && side->node->state.is_frozen)
-                world_violate(world_of(side), "the daemon of %.4s hangs in a frozen volume", side->machine->id);
-        return &side->machine->disk.base;
+static VolumeDisk *own_disk(VolumeDisk *disk) {
+        return &container_of(disk, PairPlace, disk)->machine->disk.base;
 }
 
+/* As the real one, it goes no further than the note. */
 static int look_at_volume(VolumeDisk *disk, const char *name, VolumeFinding *ret, Error *error) {
-        VolumeDisk *own = touch_disk(disk);
-
-        return own->ops->look(own, name, ret, error);
+        if (pairs_is_noted(container_of(disk, PairPlace, disk)->machine, name))
+                return error_set(error, -EXDEV, "its files are in a mirror");
+        return own_disk(disk)->ops->look(own_disk(disk), name, ret, error);
 }
 
 static int mark_volume(VolumeDisk *disk, const char *name, uint64_t generation, Error *error) {
-        VolumeDisk *own = touch_disk(disk);
+        const Machine *machine = container_of(disk, PairPlace, disk)->machine;
 
-        return own->ops->mark(own, name, generation, error);
+        if (pairs_is_noted(machine, name))
+                world_violate(machine->world, "the daemon of %.4s touches a volume that may be frozen", machine->id);
+        return own_disk(disk)->ops->mark(own_disk(disk), name, generation, error);
 }
 
 static int remember_volume(VolumeDisk *disk, const char *name, uint64_t generation, Error *error) {
-        VolumeDisk *own = &container_of(disk, Side, disk)->machine->disk.base;
-
-        return own->ops->remember(own, name, generation, error);
+        return own_disk(disk)->ops->remember(own_disk(disk), name, generation, error);
 }
 
 VolumeDisk *pairs_disk(Machine *machine) {
-        return pairs_side(machine) ? &pairs_side(machine)->disk : &machine->disk.base;
+        return &machine->world->pairs->places[machine->index].disk;
+}
+
+void place_init(PairPlace *place, Machine *machine) {
+        static const VolumeDiskOps ops = {look_at_volume, mark_volume, remember_volume};
+
+        *place =
+                (PairPlace){.host = {look, start, offer, draw_secret, read_wall}, .machine = machine, .disk.ops = &ops};
 }
 
 void side_init(Side *side, Machine *machine, DrbdNode *node) {
-        static const VolumeDiskOps ops = {look_at_volume, mark_volume, remember_volume};
-
-        *side = (Side){.host = {look, start, read_wall}, .machine = machine, .node = node, .disk.ops = &ops};
+        *side = (Side){.machine = machine, .node = node};
         link_init(&side->link, machine->world, NULL);
         list_init(&side->jobs);
         list_init(&side->handlers);
@@ -422,6 +538,6 @@ void side_init(Side *side, Machine *machine, DrbdNode *node) {
 
 void side_deinit(Side *side) {
         side_kill_handlers(side);
-        end_jobs(side, true);
+        end_jobs(side, NULL, true);
         link_deinit(&side->link);
 }

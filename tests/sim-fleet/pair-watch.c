@@ -52,6 +52,12 @@ void pairs_check_has_all(const Side *side, const char *occasion) {
                               occasion, missing);
 }
 
+/* One may have been ordered while the volumes were plain. */
+static bool recovers_by_itself(const Transfer *transfer) {
+        return transfer_is_automatic(transfer) &&
+               (transfer_has_pair(transfer) || (transfer->step > STEP_QUEUED && transfer->step < STEP_SWITCHING));
+}
+
 static void check_record(World *world) {
         const RegistryPair *pair = registry_pair_of(world->seen, group_volumes[0]);
 
@@ -69,7 +75,7 @@ static void check_record(World *world) {
                         pairs_check_has_all(side, is_home ? "counts as the home's" : "could take over");
         }
         map_foreach (registry_transfers(world->seen), entry)
-                if (transfer_is_automatic(&((const RegistryTransfer *)entry->value)->record))
+                if (recovers_by_itself(&((const RegistryTransfer *)entry->value)->record))
                         world_violate(world, "a mirrored group is recovered from a copy");
 }
 
@@ -98,6 +104,7 @@ static void hear_write(World *world, Side *side) {
                 return;
         if (node->write_state == DRBD_WRITE_DONE && side->has_user) {
                 side->confirmed_at = world->now;
+                place_write(side->machine);
                 world_count(world, COUNT_MIRRORED_WRITES);
                 if (is_promised)
                         write_set_add(&world->pairs->confirmed, node->write);
@@ -112,7 +119,8 @@ static void run_database(World *world, Side *side) {
 
         if (is_writing) /* a process cannot even end before its write has */
                 return;
-        side->has_user = guards_database_runs(side->machine) && (side->has_user || side->shown > 0);
+        side->has_user = guards_database_runs(side->machine) &&
+                         (side->has_user || pairs->places[side->machine->index].shown[0] > 0);
         if (side->has_user && pairs->writes + 1 < DRBD_WRITES_MAX && random_chance(&pairs->chance, 1, 3))
                 drbd_write(&pairs->drbd, side->node, ++pairs->writes);
 }
@@ -194,21 +202,26 @@ static void on_tick(World *world, Timer *timer) {
                 run_database(world, side);
                 check_freeze(world, side);
         }
+        for (Machine *machine = world->machines; machine < world->machines + world->plan.machines; machine++)
+                if (guards_database_runs(machine) && !pairs_is_noted(machine, group_volumes[0]))
+                        place_write(machine);
         pairs_follow(world);
         world_schedule(world, timer, world->now + TICK);
 }
 
 /* ---- beginning and end ---- */
 
-void pairs_begin(World *world, Machine *home, Machine *partner) {
+void pairs_begin(World *world) {
         PairWorld *pairs = calloc(1, sizeof(*pairs));
 
         if (!pairs)
                 abort();
         world->pairs = pairs;
         random_seed(&pairs->chance, world->seed ^ (uint64_t)7 << 40);
-        side_init(&pairs->sides[0], home, &pairs->drbd.nodes[0]);
-        side_init(&pairs->sides[1], partner, &pairs->drbd.nodes[1]);
+        for (size_t i = 0; i < world->plan.machines; i++)
+                place_init(&pairs->places[i], &world->machines[i]);
+        for (size_t i = 0; i < 2; i++)
+                side_init(&pairs->sides[i], &world->machines[i], &pairs->drbd.nodes[i]);
         pairs->tick = TIMER_INIT(on_tick);
         world_schedule(world, &pairs->tick, world->now);
 }

@@ -4,6 +4,9 @@
  */
 #include "pairs.h"
 
+#include "fleet/pair/changes.h"
+#include "fleet/pair/plan/plan.h"
+
 #include <stdio.h>
 
 #include "base/fleet-keys.h"
@@ -14,6 +17,7 @@
 
 #define TIME_TO_GO_ON (10 * SEC)    /* for a home that has lost its partner */
 #define TIME_TO_TAKE_OVER (9 * SEC) /* from the decision to the first write */
+#define REFUSED_PATIENCE (PAIR_PARTNER_PATIENCE + 2 * TIME_TO_SETTLE)
 #define LOOK (20 * USEC_PER_MSEC)
 
 enum { SCENES = 12, FAULTS = 14 };
@@ -48,11 +52,25 @@ static void set_key(World *world, const char *key, const char *value) {
         store_run(world);
 }
 
-static void put_record(World *world, const PairRecord *record) {
+static void put_record(World *world, const char *name, const PairRecord *record) {
+        _cleanup_free_ char *key = str_printf(REGISTRY_PREFIX_DEFAULT PAIR_KEY "/%s", name);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)pair_record_write(record, &text);
-        set_key(world, REGISTRY_PREFIX_DEFAULT PAIR_KEY "/" PAIR_NAME, text_of(&text));
+        set_key(world, key, text_of(&text));
+}
+
+/* As "faering volume adopt" does. The writes that its disk lacks are given up. */
+static void choose_home(const Stage *stage, const Side *side) {
+        World *world = stage->world;
+        PairRecord next = *pair_of(stage);
+
+        world_tell(world, NULL, "a person chooses the data of %.4s", side->machine->id);
+        for (size_t i = 0; i < ARRAY_SIZE(world->pairs->confirmed.words); i++)
+                world->pairs->confirmed.words[i] &= side->node->data.words[i];
+        pair_choose_home(&next, side->machine->id, registry_epoch(world->seen),
+                         (uint64_t)world_wall(world) / USEC_PER_MSEC);
+        put_record(world, side->name, &next);
 }
 
 /* ---- faults ---- */
@@ -129,41 +147,80 @@ static void await_link(const Stage *stage, const Side *side, PairLink link) {
                         return;
 }
 
+static const RegistryVolume *first_volume(const Stage *stage) {
+        return registry_volume(stage->world->seen, group_volumes[0]);
+}
+
+static const char *find_unrest_without_mirror(const Stage *stage) {
+        const PairWorld *pairs = pairs_of(stage);
+
+        if (registry_pairs(stage->world->seen)->length > 0 || pairs->sides[0].node->has_files ||
+            pairs->sides[1].node->has_files)
+                return "something of the mirror is left";
+        return pairs->written_at + SEC > stage->world->now ? NULL : "it takes no writes";
+}
+
 static const char *find_unrest(const Stage *stage) {
-        const Side *home = home_of(stage), *partner = partner_of(stage);
+        const RegistryPair *pair = registry_pair_of(stage->world->seen, group_volumes[0]);
+        const Side *home, *partner;
         PairDevice device;
 
+        if (!registry_best_copy(stage->world->seen, group_volumes[0], false))
+                return "it has no copy";
+        if (stage->mirror_gib == 0)
+                return find_unrest_without_mirror(stage);
+        if (!pair || pair->record.swept != pair->record.switched || registry_pairs(stage->world->seen)->length > 1)
+                return "it is not mirrored, or old data is left";
+        home = home_of(stage);
+        partner = partner_of(stage);
+        if (!partner)
+                return "its partner has no DRBD";
         side_look(partner, &device);
         if (pair_of(stage)->state != PAIR_PAIRED || !pair_member_is_intact(&pair_of(stage)->partner, &device))
                 return "it is not paired";
         if (home->node->state.link != PAIR_LINK_CONNECTED || home->node->is_stale ||
             home->node->state.disk != PAIR_DISK_UP_TO_DATE)
                 return "it is not connected";
+        if (home->filled < (uint64_t)stage->mirror_gib << 30)
+                return "it has not grown";
         if (!serves(home, stage->world->now - SEC) || !list_is_empty(&home->jobs) || !list_is_empty(&partner->jobs))
                 return "it takes no writes";
-        return registry_best_copy(stage->world->seen, group_volumes[0], false) ? NULL : "it has no copy";
+        return NULL;
+}
+
+/* Plain volumes may recover on any machine, so the two with DRBD are found anew once nothing of a mirror is left. */
+static void give_home_a_side(const Stage *stage) {
+        World *world = stage->world;
+        const char *home = first_volume(stage) ? first_volume(stage)->record.machine : "";
+        Machine *machine = *home ? &world->machines[world_machine(world, home)] : NULL;
+        Side *side = &world->pairs->sides[world->seed % 2];
+
+        if (machine && !pairs_side(machine) && registry_pairs(world->seen)->length == 0 && !side->node->has_files)
+                side->machine = machine;
 }
 
 /*
  * If a home's disk fails at the very end of a resynchronisation, and comes back, DRBD may take the partner for the newer
- * one, and refuse it for good. fleet does not replace a partner yet, so this stands in for that.
+ * one, and refuse it for good. Then that is replaced. A transfer that has failed is also repeated only after a while.
  */
-static void replace_refused_partner(const Stage *stage) {
-        const Side *home = home_of(stage);
-        Side *partner = partner_of(stage);
+static Usec find_patience(const Stage *stage) {
+        const PairWorld *pairs = pairs_of(stage);
 
-        if (pair_of(stage)->state != PAIR_ALONE || home->node->state.role != PAIR_ROLE_PRIMARY ||
-            home->node->state.disk != PAIR_DISK_UP_TO_DATE || partner->node->stored.bitmap != home->node->meta.current)
-                return;
-        world_count(stage->world, COUNT_PARTNERS_REFUSED);
-        machine_power_off(partner->machine);
-        partner->node->has_files = false;
-        machine_power_on(partner->machine);
+        if (!registry_pair_of(stage->world->seen, group_volumes[0]) || stage->mirror_gib == 0)
+                return TIME_TO_SETTLE + PAIR_PARTNER_PATIENCE;
+        for (const Side *side = pairs->sides; side < pairs->sides + 2; side++) {
+                const PairReport *report = registry_pair_report(stage->world->seen, side->machine->id, side->name);
+
+                if (report && report->is_refused)
+                        return REFUSED_PATIENCE;
+        }
+        return TIME_TO_SETTLE;
 }
 
 static void settle_pair(Stage *stage) {
         World *world = stage->world;
         PairWorld *pairs = world->pairs;
+        Usec begun, patience = 0;
 
         pairs->is_flaky = false;
         world->plan.loss = 0;
@@ -178,10 +235,16 @@ static void settle_pair(Stage *stage) {
                 world->machines[i].link.blind_until = 0;
         }
         pass(stage, 65 * SEC); /* by then late swaps have arrived, and the pauses of jobs are forgotten */
-        replace_refused_partner(stage);
-        for (const Usec end = world->now + TIME_TO_SETTLE; !world->failed && find_unrest(stage); pass(stage, SEC))
-                if (world->now > end)
+        for (begun = world->now; !world->failed && find_unrest(stage); pass(stage, SEC)) {
+                give_home_a_side(stage);
+                patience = max_of(patience, find_patience(stage));
+                if (world->now > begun + patience)
                         world_violate(world, "after the faults: %s", find_unrest(stage));
+        }
+        if (patience == REFUSED_PATIENCE)
+                world_count(world, COUNT_PARTNERS_REFUSED);
+        if (world->failed || stage->mirror_gib == 0)
+                return;
         pairs_check_has_all(home_of(stage), "is the home's at last");
         pairs_check_has_all(partner_of(stage), "is the partner's at last");
 }
@@ -396,12 +459,11 @@ static void partner_reboots_unnoticed(Stage *stage) {
 static void store_is_restored(Stage *stage) {
         World *world = stage->world;
         Side *home = home_of(stage), *partner = partner_of(stage);
-        _cleanup_pair_record_ PairRecord saved = *pair_of(stage);
+        _cleanup_pair_record_ PairRecord saved = {0};
         const bool is_split = draw(stage, 3) == 0;
         char epoch[U64_DIGITS + 1];
 
-        saved.volumes = (StringList){0};
-        (void)string_list_add_all(&saved.volumes, &pair_of(stage)->volumes);
+        (void)pair_record_duplicate(pair_of(stage), &saved);
         if (draw(stage, 2)) {
                 saved.state = PAIR_ALONE;
                 saved.partner.attachment[0] = '\0';
@@ -419,7 +481,7 @@ static void store_is_restored(Stage *stage) {
         world_count(world, COUNT_REWINDS);
         (void)snprintf(epoch, sizeof(epoch), "%u", (unsigned)world->counts[COUNT_REWINDS]);
         set_key(world, REGISTRY_PREFIX_DEFAULT FLEET_REWOUND_KEY, epoch);
-        put_record(world, &saved);
+        put_record(world, home->name, &saved);
         guards_excuse_sleeper(home->machine, true); /* a restore forgets the leases, also without a mirror */
         set_plug(home, true);
         bring_back(home->machine);
@@ -427,16 +489,51 @@ static void store_is_restored(Stage *stage) {
         guards_excuse_sleeper(home->machine, false);
         set_tunnel(stage, is_split);
         expect_silence(stage, 2 * stage->due);
-        if (!is_split)
-                return;
-        world_tell(world, NULL, "a person chooses the data of %.4s", partner->machine->id);
-        saved.state = PAIR_ALONE;
-        saved.generation = (uint64_t)world_wall(world) / USEC_PER_MSEC;
-        saved.home = saved.partner = (PairMember){0};
-        TEXT_COPY(saved.epoch, epoch);
-        TEXT_COPY(saved.home.machine, partner->machine->id);
-        TEXT_COPY(saved.partner.machine, home->machine->id);
-        put_record(world, &saved);
+        if (is_split)
+                choose_home(stage, partner);
+}
+
+/* Both lose their power, and one never comes back. */
+static void person_chooses_the_survivor(Stage *stage) {
+        Side *sides = pairs_of(stage)->sides, *left = &sides[draw(stage, 2)];
+
+        machine_power_off(sides[0].machine);
+        machine_power_off(sides[1].machine);
+        machine_power_on(left->machine);
+        expect_silence(stage, 3 * stage->due);
+        choose_home(stage, left);
+        expect_service(stage, left, 30 * SEC);
+}
+
+static void partner_is_gone_for_good(Stage *stage) {
+        World *world = stage->world;
+        Side *home = home_of(stage), *partner = partner_of(stage);
+        const uint64_t restarts = world->counts[COUNT_STOPS] + home->kills;
+        Machine *third = world->machines;
+
+        while (pairs_side(third))
+                third++;
+        machine_power_off(partner->machine);
+        partner->node->has_files = false;
+        memset(world->pairs->places[partner->machine->index].is_noted, 0, GROUP_VOLUMES * sizeof(bool));
+        partner->machine = third;
+        pass(stage, PAIR_PARTNER_PATIENCE - 30 * SEC);
+        if (str_equals(pair_of(stage)->partner.machine, third->id))
+                world_violate(world, "the partner is replaced too early");
+        pass(stage, 120 * SEC);
+        if (pair_of(stage)->state != PAIR_PAIRED || partner_of(stage) != partner)
+                world_violate(world, "the partner is not replaced");
+        expect_no_restart(stage, home, restarts);
+}
+
+static void home_hands_over(Stage *stage) {
+        Side *home = home_of(stage), *partner = partner_of(stage);
+        const uint64_t kills = home->kills;
+
+        order(stage, TRANSFER_MOVE, partner->machine->id);
+        expect_service(stage, partner, 10 * SEC + TIME_TO_TAKE_OVER);
+        if (home->kills != kills)
+                world_violate(stage->world, "a move has killed the database");
 }
 
 /* ---- piles of faults ---- */
@@ -490,6 +587,79 @@ static void faults_pile_up(Stage *stage) {
         }
 }
 
+/* ---- changes, in the middle of which faults pile up ---- */
+
+static void ask_for(Stage *stage, unsigned gib) {
+        stage->mirror_gib = gib;
+        put_units(stage, true);
+}
+
+/* Returns when a transfer has reached a step that is drawn, or after a while. */
+static void await_some_step(const Stage *stage) {
+        static const TransferStep steps[] = {STEP_SENDING, STEP_STOPPING, STEP_FINISHING, STEP_SWITCHING};
+        const TransferStep step = steps[draw(stage, ARRAY_SIZE(steps))];
+
+        for (const Usec end = stage->world->now + 60 * SEC; !stage->world->failed && stage->world->now < end;
+             pass(stage, LOOK / 10))
+                map_foreach (registry_transfers(stage->world->seen), entry) {
+                        const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                        if (transfer_has_pair(transfer) && transfer->step == step)
+                                return;
+                }
+}
+
+/* The first fault is often one that makes the partner take over, and the engine's swaps may come after that. */
+static void disturb(Stage *stage) {
+        Machine *home = &stage->world->machines[world_machine(stage->world, first_volume(stage)->record.machine)];
+
+        for (size_t i = 0; i < stage->world->plan.machines; i++)
+                stage->world->machines[i].link.swap_delay = 0;
+        await_some_step(stage);
+        if (draw(stage, 2)) {
+                for (size_t i = 0; i < stage->world->plan.machines; i++)
+                        stage->world->machines[i].link.swap_delay = draw(stage, 2) * 40 * SEC;
+                pass(stage, draw(stage, SEC / 10));
+                machine_power_off(home);
+                pass(stage, 3 * stage->due);
+        }
+        for (size_t i = 0; i < stage->world->plan.machines; i++)
+                stage->world->machines[i].link.swap_delay = 0;
+        if (draw(stage, 2))
+                faults_pile_up(stage);
+}
+
+static void is_turned_off_and_on(Stage *stage) {
+        ask_for(stage, 0);
+        disturb(stage);
+        settle_pair(stage);
+        ask_for(stage, 1);
+        disturb(stage);
+}
+
+static void is_grown(Stage *stage) {
+        ask_for(stage, stage->mirror_gib + 1);
+        faults_pile_up(stage);
+}
+
+static void is_moved_or_rewound(Stage *stage) {
+        if (draw(stage, 2))
+                order(stage, TRANSFER_MOVE, partner_of(stage)->machine->id);
+        else
+                order(stage, TRANSFER_REWIND, "");
+        disturb(stage);
+}
+
+static void is_recovered_from_a_copy(Stage *stage) {
+        set_tunnel(stage, false);
+        pass(stage, 15 * SEC);
+        machine_power_off(home_of(stage)->machine);
+        pass(stage, 2 * stage->due);
+        order(stage, TRANSFER_RECOVER, "");
+        await_some_step(stage);
+        pass(stage, draw(stage, 2) * 30 * SEC);
+}
+
 /* ---- a run ---- */
 
 static const struct {
@@ -510,27 +680,22 @@ static const struct {
         {"the takeover comes late", takeover_comes_late},
         {"the partner reboots unnoticed", partner_reboots_unnoticed},
         {"the store is restored", store_is_restored},
+        {"a person chooses the survivor", person_chooses_the_survivor},
+        {"the partner is gone for good", partner_is_gone_for_good},
+        {"the home hands over", home_hands_over},
+        {"it is turned off and on", is_turned_off_and_on},
+        {"it is grown", is_grown},
+        {"it is moved or rewound", is_moved_or_rewound},
+        {"it is recovered from a copy", is_recovered_from_a_copy},
 };
-
-static void create_pair(const Stage *stage) {
-        _cleanup_pair_record_ PairRecord record = {
-                .state = PAIR_FILLING, .generation = 1, .size = 1 << 30, .secret = "s"};
-
-        TEXT_COPY(record.home.machine, pairs_of(stage)->sides[0].machine->id);
-        TEXT_COPY(record.partner.machine, pairs_of(stage)->sides[1].machine->id);
-        for (size_t i = 0; i < GROUP_VOLUMES; i++)
-                (void)string_list_add(&record.volumes, group_volumes[i]);
-        put_record(stage->world, &record);
-}
 
 void pairs_run(World *world, uint64_t seed, bool verbose) {
         Stage stage;
 
         stage_begin(&stage, world, seed, verbose, seed % 5 != 0);
         transfers_watch_end(world); /* its data is that of plain volumes */
-        pairs_begin(world, &world->machines[seed % 3], &world->machines[(seed + 1 + seed / 3 % 2) % 3]);
-        create_pair(&stage);
-        put_units(&stage, true);
+        pairs_begin(world);
+        ask_for(&stage, 1);
         settle_pair(&stage);
         for (size_t i = 0; i < SCENES && !world->failed; i++) {
                 const size_t scene = (seed * SCENES / 2 + seed / 7 + i / 2) % ARRAY_SIZE(scenes);

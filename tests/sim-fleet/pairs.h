@@ -5,15 +5,15 @@
 #include "fleet/registry/pairs.h"
 #include "recovery.h"
 
-#define PAIR_NAME "shop"
+enum { PAIR_FOLDERS_MAX = 128, PAIR_MACHINES_MAX = 4 };
 
 /* One of the two machines. */
 typedef struct Side {
-        PairHost host; /* first */
         Machine *machine;
+        char name[PAIR_NAME_MAX + 1]; /* of the pair that its files are of */
+        uint64_t since, file_size, filled;
         DrbdNode *node;
-        VolumeDisk disk; /* the machine's, watched */
-        Link link;       /* of its fence handlers, which outlive the daemon */
+        Link link; /* of its fence handlers, which outlive the daemon */
         List jobs, handlers;
         char attachment[PAIR_TEXT_SIZE];
         bool was_in_step;  /* with that attachment */
@@ -28,10 +28,32 @@ typedef struct Side {
         uint64_t kills;
 } Side;
 
+/* What any machine has. */
+typedef struct PairPlace {
+        PairHost host; /* first */
+        Machine *machine;
+        VolumeDisk disk; /* the machine's, watched */
+        bool is_noted[GROUP_VOLUMES];
+        uint64_t shown[GROUP_VOLUMES]; /* the folder that is bound; 0: none */
+        FakeDirectory plain[GROUP_VOLUMES], arrivals[GROUP_VOLUMES];
+        char name[PAIR_NAME_MAX + 1]; /* of the pair that `progress` is about */
+        PairProgress progress;
+} PairPlace;
+
+typedef struct PairFolder {
+        uint64_t number; /* 0: the slot is free */
+        FakeDirectory volumes[GROUP_VOLUMES];
+} PairFolder;
+
 struct PairWorld {
         Drbd drbd;
         Side sides[2];
-        PairHost outside; /* of all other machines */
+        PairPlace places[PAIR_MACHINES_MAX];
+        PairFolder folders[PAIR_FOLDERS_MAX];
+        uint64_t size;       /* of DRBD's device */
+        uint64_t stamp;      /* the database's last write, mirrored or not */
+        uint64_t written_on; /* the generation that it went to */
+        Usec written_at;
         Random chance;
         Timer tick;
         bool is_tunnel_cut;
@@ -45,23 +67,38 @@ struct PairWorld {
 void pairs_run(World *world, uint64_t seed, bool verbose);
 
 /* ---- pair-host.c: jobs and fence handlers ---- */
+void place_init(PairPlace *place, Machine *machine);
 void side_init(Side *side, Machine *machine, DrbdNode *node);
 void side_deinit(Side *side);
 void side_call_handler(Side *side);
 void side_kill_handlers(Side *side);
 void side_look(const Side *side, PairDevice *ret);
 
-/* These do nothing in other seeds. The first returns NULL there, and the second the machine's own disk. */
+/* These do nothing in other seeds. The first returns NULL there, and the second is not to be called. */
 PairHost *pairs_host(Machine *machine);
 VolumeDisk *pairs_disk(Machine *machine);
 void pairs_daemon_ends(Machine *machine);
 void pairs_watch_power_off(Machine *machine);
 
+/* ---- pair-data.c: the volumes' data ---- */
+bool place_arrange(Machine *machine, const PairRecord *record, bool is_mounted);
+void place_hide(Machine *machine);
+void place_sweep(Machine *machine, const PairRecord *record, bool is_mounted);
+bool place_has_arrivals(const Machine *machine);
+void place_check_deletion(const Machine *machine, uint64_t switched, const char *what);
+void place_write(Machine *machine);
+
+/* False in other seeds. */
+bool pairs_is_noted(const Machine *machine, const char *volume);
+
+/* For a job of faering-copy that has "into". NULL: the mirror is not mounted. */
+FakeDirectory *pairs_receiving_place(Machine *machine, const json_t *job, const char *volume);
+
 /* ---- pair-watch.c: what DRBD does by itself, the database's writes, and what must hold ---- */
-void pairs_begin(World *world, Machine *home, Machine *partner);
+void pairs_begin(World *world);
 void pairs_end(World *world);
 
-/* NULL: the machine is not of the pair. */
+/* Only two machines have DRBD at a time. NULL: it is not one of them. */
 Side *pairs_side(const Machine *machine);
 
 /* The model has changed. */

@@ -59,6 +59,8 @@ void put_units(const Stage *stage, bool is_guarded) {
                         (void)buffer_printf(&text, "Volume=%s %s\nCopyEvery=20s\n", group_volumes[0], group_volumes[1]);
                 if (is_guarded)
                         (void)buffer_printf(&text, "RecoverAfter=%us\n", (unsigned)(stage->after / SEC));
+                if (is_guarded && i < GROUP_UNITS && stage->mirror_gib > 0)
+                        (void)buffer_printf(&text, "Mirror=%uG\n", stage->mirror_gib);
                 if (stage->world->bodies)
                         (void)buffer_printf(&text, "[X-Faering]\nApplication=shop\n");
                 put_unit(stage, name, buffer_string(&text));
@@ -112,10 +114,11 @@ void lose_majority(const Stage *stage, Usec time) {
 
 void order(const Stage *stage, TransferKind kind, const char *machine) {
         World *world = stage->world;
+        const RegistryNote *best = registry_best_copy(world->seen, group_volumes[0], false);
         const TransferOrder wish = {.kind = kind,
                                     .name = group_volumes[0],
                                     .machine = machine,
-                                    .copy = "",
+                                    .copy = kind == TRANSFER_REWIND && best ? best->name : "",
                                     .reason = COPY_REQUEST,
                                     .now = world_wall(world),
                                     .random = draw(stage, UINT32_MAX)};

@@ -12,6 +12,7 @@ typedef struct Stage {
         Usec due;   /* the longest that it takes from a fault to the order */
         Machine *home;
         uint64_t generation;
+        unsigned mirror_gib; /* that the units ask for; 0: none */
 } Stage;
 
 typedef enum Blow {
