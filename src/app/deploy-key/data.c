@@ -113,6 +113,25 @@ static void check_recovery(const KeyCheck *check, const Service *service) {
                    *wanted ? wanted : APP_COPY_NEVER);
 }
 
+/* A larger one takes room from two machines, so that is no change for a key either. New data follows its group. */
+static void check_mirror(const KeyCheck *check, const Service *service) {
+        const AppOptions *options = &check->app->head.options;
+        const Service *old = version_service(check->app->current, service->name);
+        const bool had_data = old && old->volumes.length > 0;
+        const char *wanted = copies_value(options, check->wanted.version, service, COPY_KEY_MIRROR);
+        const char *granted = had_data ? copies_value(options, check->app->current, old, COPY_KEY_MIRROR)
+                                       : copies_overall(options, check->granted.version, COPY_KEY_MIRROR);
+        uint64_t wanted_size = 0, granted_size = 0;
+
+        (void)unit_mirror_size_parse(wanted, &wanted_size, NULL); /* none has the size 0 */
+        (void)unit_mirror_size_parse(granted, &granted_size, NULL);
+        if (service->volumes.length == 0 || (!had_data && !*wanted) || wanted_size == granted_size)
+                return;
+        key_refuse(check, (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = "mirror"},
+                   "change the mirror of %s from %s to %s", service->name, *granted ? granted : APP_COPY_NEVER,
+                   *wanted ? wanted : APP_COPY_NEVER);
+}
+
 void key_check_data(const KeyCheck *check) {
         version_foreach (check->app->current, old) {
                 const Service *granted = version_service(check->granted.version, old->name);
@@ -123,5 +142,6 @@ void key_check_data(const KeyCheck *check) {
         version_foreach (check->wanted.version, service) {
                 check_copies(check, service);
                 check_recovery(check, service);
+                check_mirror(check, service);
         }
 }

@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "fleet/unit/volume-name.h"
 
-#define COPY_WORDS "copy_every copy_keep copy_pause copy_to machines publish recover_after redirect"
+#define COPY_WORDS "copy_every copy_keep copy_pause copy_to machines mirror publish recover_after redirect"
 #define FILE_USE "gid mode source target uid"
 #define UPDATE "delay failure_action max_failure_ratio monitor order parallelism"
 

@@ -11,7 +11,7 @@
 #include "fleet/unit/run-mounts.h"
 #include "fleet/unit/volume-name.h"
 
-#define COPY_WORDS "before_copy copy_every copy_keep copy_pause copy_to recover_after"
+#define COPY_WORDS "before_copy copy_every copy_keep copy_pause copy_to mirror recover_after"
 
 enum { MILLI = 1000, MIB = 1 << 20 };
 

@@ -18,6 +18,7 @@ static const struct {
         [COPY_KEY_PAUSE] = {"copy_pause", "--copy-pause", UNIT_COPY_PAUSE},
         [COPY_KEY_TO] = {.file = "copy_to", .option = "--copy-to"},
         [COPY_KEY_RECOVER] = {"recover_after", "--recover-after", UNIT_RECOVER_AFTER},
+        [COPY_KEY_MIRROR] = {.file = "mirror", .option = "--mirror"},
 };
 
 void copy_settings_deinit(CopySettings *settings) {
@@ -30,9 +31,12 @@ void copy_settings_deinit(CopySettings *settings) {
 /* Appends the value as a unit file has it. Only checked words get there. */
 static int check_value(CopyKey key, const char *text, Buffer *to, Error *error) {
         const char *separators = key == COPY_KEY_TO ? ", " : " ";
+        uint64_t size;
         Usec time;
 
-        if (key != COPY_KEY_TO && !copies_is_never(key, text) &&
+        if (key == COPY_KEY_MIRROR && !copies_is_never(key, text) && unit_mirror_size_parse(text, &size, error) < 0)
+                return -EINVAL;
+        if (key != COPY_KEY_TO && key != COPY_KEY_MIRROR && !copies_is_never(key, text) &&
             unit_copy_time_parse(keys[key].time, text[strspn(text, APP_PLAIN_CHARACTERS " ")] ? "" : text, &time,
                                  error) < 0)
                 return -EINVAL;
@@ -94,8 +98,9 @@ int app_read_copy_keys(const ComposeProject *project, const json_t *own, CopySet
                         if (!append_word(is_list ? json_array_get(value, i) : value, &text))
                                 return compose_refuse(project, own, keys[key].file, error, "%s must be %s",
                                                       keys[key].file,
-                                                      key == COPY_KEY_TO ? "a machine's name, or a list of names"
-                                                                         : "a time with its unit, such as 1h");
+                                                      key == COPY_KEY_TO       ? "a machine's name, or a list of names"
+                                                      : key == COPY_KEY_MIRROR ? "a size, such as 20G, or never"
+                                                                               : "a time with its unit, such as 1h");
                 }
                 r = buffer_string(&text) ? put_value(key, buffer_string(&text), settings, &why) : -ENOMEM;
                 if (r == -EINVAL)
@@ -201,6 +206,9 @@ static bool is_same_time(CopyKey key, const char *a, const char *b) {
 
         if (key == COPY_KEY_TO || !a || !b)
                 return false;
+        if (key == COPY_KEY_MIRROR)
+                return unit_mirror_size_parse(a, &length_a, NULL) >= 0 &&
+                       unit_mirror_size_parse(b, &length_b, NULL) >= 0 && length_a == length_b;
         if (duration_parse(slice_from(a), &length_a) < 0 || duration_parse(slice_from(b), &length_b) < 0)
                 return false;
         return length_a == length_b;

@@ -171,9 +171,11 @@ static int flatten(AppSide side, bool with_bundle, json_t *flat) {
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (put(flat, keys[i][1], slice_from(""), json_object_get(record, keys[i][0])) < 0)
                         return -ENOMEM;
-        if (put(flat, "recover_after", slice_from(""), json_object_get(copies, "recover")) < 0)
+        if (put(flat, "recover_after", slice_from(""), json_object_get(copies, "recover")) < 0 ||
+            put(flat, "mirror", slice_from(""), json_object_get(copies, "mirror")) < 0)
                 return -ENOMEM;
         (void)json_object_del(copies, "recover");
+        (void)json_object_del(copies, "mirror");
         if (put_members(flat, "copy_", copies, "") < 0 || put_published(flat, side.service) < 0 ||
             put_members(flat, "redirect of ", json_object_get(record, "redirects"), "") < 0)
                 return -ENOMEM;

@@ -202,10 +202,30 @@ static int apply_rules(const GuardCheck *check, Rule *const *rules, bool is_dril
         return 0;
 }
 
+static int check_mirrored(const GuardCheck *check, const Service *service, Error *error) {
+        if (!*copies_value(check->options, check->version, service, COPY_KEY_MIRROR))
+                return 0;
+        for (size_t i = 0; i < service->volumes.length; i++)
+                if (volume_is_path(service->volumes.items[i]))
+                        return error_set(error, -EINVAL,
+                                         "%s cannot have a mirror: %.200s is an absolute path. Use a named volume or a "
+                                         "folder beside the Compose file, or deploy with \"--mirror never\"",
+                                         service->name, service->volumes.items[i]);
+        if (!*copies_value(check->options, check->version, service, COPY_KEY_RECOVER))
+                return error_set(error, -EINVAL,
+                                 "%s cannot have a mirror without a time after which the other machine takes over. Add "
+                                 "\"--recover-after 20s --copy-every 1h\", or deploy with \"--mirror never\"",
+                                 service->name);
+        return 0;
+}
+
 /* One service can put all on bridges. Networks come last, so that the refusal names that one. */
 int app_check_guarded(const GuardCheck *check, Error *error) {
         static Rule *const rules[] = {check_copied, check_rights, check_namespaces, check_mounts, check_networks, NULL};
 
+        version_foreach (check->version, service)
+                if (check_mirrored(check, service, error) < 0)
+                        return -EINVAL;
         return apply_rules(check, rules, false, error);
 }
 

@@ -47,6 +47,11 @@ static int check_service(const ComposeProject *project, const json_t *own, const
                                       service->is_spread ? "a volume, a folder, a bridge or a namespace joins them "
                                                            "with each other or with another service"
                                                          : version->bound);
+        if (json_object_get(own, "mirror") && !copies_is_never(COPY_KEY_MIRROR, json_text(own, "mirror")))
+                return compose_refuse(
+                        project, own, "mirror", error,
+                        "%s has same_data, so it replicates by itself, and needs no mirror. Remove one of the two",
+                        service->name);
         if (*recovery && !copies_is_never(COPY_KEY_RECOVER, recovery))
                 return compose_refuse(project, own, "recover_after", error,
                                       "%s has same_data, so it goes on with its other instances, and recover_after "

@@ -63,12 +63,12 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
 }
 
 const char *app_nearest_own_key(const char *key) {
-        static const char *const keys[] = {
-                "copy_every", "copy_keep",       "copy_pause",    "copy_to",
-                "machines",   "publish",         "redirect",      "recover_after", /* also at the top */
-                "apart",      "before_copy",     "data",          "once",
-                "schedule",   "shared",          "dns",           "roles",
-                "store",      "several_writers", "docker_socket", "same_data"};
+        static const char *const keys[] = {"copy_every", "copy_keep",       "copy_pause",    "copy_to",
+                                           "machines",   "publish",         "redirect",      "recover_after",
+                                           "mirror", /* also at the top */
+                                           "apart",      "before_copy",     "data",          "once",
+                                           "schedule",   "shared",          "dns",           "roles",
+                                           "store",      "several_writers", "docker_socket", "same_data"};
 
         return suggest_nearest(key, keys, ARRAY_SIZE(keys));
 }
@@ -88,7 +88,8 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                                 project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                 near ? "did you mean "
                                      : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                       "data, dns, docker_socket, machines, once, publish, recover_after, redirect, "
+                                       "data, dns, docker_socket, machines, once, publish, recover_after, "
+                                       "redirect, "
                                        "roles, same_data, schedule, "
                                        "several_writers, shared and store",
                                 near ?: "");
@@ -98,7 +99,8 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                         return compose_refuse(project, own, key, error,
                                               "dns belongs into the x-faering at the top of the file");
                 if (node == project->model && !str_starts_with(key, "copy_") && !str_equals(key, "machines") &&
-                    !str_equals(key, "publish") && !str_equals(key, "redirect") && !str_equals(key, "recover_after"))
+                    !str_equals(key, "publish") && !str_equals(key, "redirect") && !str_equals(key, "recover_after") &&
+                    !str_equals(key, "mirror"))
                         return compose_refuse(project, own, key, error,
                                               "%s belongs into the x-faering of a service. Give a template for several "
                                               "services another name",

@@ -4,12 +4,14 @@
 #include <errno.h>
 
 #include "base/duration.h"
+#include "base/size.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/request-wait.h"
 
 #define OWN_SECTION "\n[X-Faering]\n"
 
-static const char *const unit_keys[COPY_KEYS] = {"CopyEvery", "CopyKeep", "CopyPause", "CopyTo", "RecoverAfter"};
+static const char *const unit_keys[COPY_KEYS] = {"CopyEvery", "CopyKeep",     "CopyPause",
+                                                 "CopyTo",    "RecoverAfter", "Mirror"};
 
 int copies_written(const Version *version, CopyKey key, StringList *values) {
         version_foreach (version, service)
@@ -61,7 +63,8 @@ static const char *own_value(const AppOptions *options, const Version *version, 
 
         if ((!options->copies[key].value && !service->copies[key]) || !copies_are_carried_by(version, service))
                 return "";
-        if (key == COPY_KEY_RECOVER && service->has_same_data) /* its other instances go on */
+        if ((key == COPY_KEY_RECOVER || key == COPY_KEY_MIRROR) &&
+            service->has_same_data) /* its other instances go on */
                 return "";
         value = option_holds(&options->copies[key], version, key) ? options->copies[key].value : service->copies[key];
         return !value || copies_is_never(key, value) ? "" : value;
@@ -71,20 +74,20 @@ static const char *own_value(const AppOptions *options, const Version *version, 
 static const char *choose_value(const AppOptions *options, const Version *version, const StringList *services,
                                 CopyKey key) {
         const char *best = "";
-        Usec best_time = 0;
+        uint64_t best_amount = 0;
 
         version_foreach (version, service) {
                 const char *value = own_value(options, version, service, key);
-                Usec time = 0;
+                uint64_t amount = 0;
 
                 if (!*value || (services && !string_list_contains(services, service->name)))
                         continue;
                 if (key == COPY_KEY_TO || (key == COPY_KEY_PAUSE && !services))
                         return value;
-                (void)duration_parse(slice_from(value), &time);
-                if (!*best || (key == COPY_KEY_EVERY ? time < best_time : time > best_time)) {
+                (void)(key == COPY_KEY_MIRROR ? size_parse : duration_parse)(slice_from(value), &amount);
+                if (!*best || (key == COPY_KEY_EVERY ? amount < best_amount : amount > best_amount)) {
                         best = value;
-                        best_time = time;
+                        best_amount = amount;
                 }
         }
         return best;
@@ -103,12 +106,16 @@ const char *copies_of_group(const AppOptions *options, const Version *version, c
         return choose_value(options, version, &group, key);
 }
 
-/* The fence goes by each unit's own RecoverAfter=, so all services of a group get that key. */
+/*
+ * The fence goes by each unit's own RecoverAfter=, so all services of a group get that key. All with data get Mirror=,
+ * since fleet ends a mirror when only units without that key are left.
+ */
 const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key) {
         if (!service)
                 return "";
-        return key == COPY_KEY_RECOVER ? copies_of_group(options, version, service->name, key)
-                                       : own_value(options, version, service, key);
+        if (key == COPY_KEY_RECOVER || (key == COPY_KEY_MIRROR && service->volumes.length > 0))
+                return copies_of_group(options, version, service->name, key);
+        return own_value(options, version, service, key);
 }
 
 static void write_keys(const AppOptions *options, const Version *version, const Service *service, Buffer *to) {

@@ -11,7 +11,8 @@
 
 /* Whether the value turns the key off. */
 static inline bool copies_is_never(CopyKey key, const char *value) {
-        return (key == COPY_KEY_EVERY || key == COPY_KEY_RECOVER) && str_equals(value, APP_COPY_NEVER);
+        return (key == COPY_KEY_EVERY || key == COPY_KEY_RECOVER || key == COPY_KEY_MIRROR) &&
+               str_equals(value, APP_COPY_NEVER);
 }
 
 /* Adds the different values that the version's services have for the key, sorted. -ENOMEM. */
@@ -23,7 +24,7 @@ bool copies_are_carried_by(const Version *version, const Service *service);
 /* The value that holds for the service, or "". Borrowed. `service` may be NULL. */
 const char *copies_value(const AppOptions *options, const Version *version, const Service *service, CopyKey key);
 
-/* The same for the whole application: the shortest COPY_KEY_EVERY, the longest _KEEP and _RECOVER, and else the first. */
+/* The same for the whole application: the shortest COPY_KEY_EVERY, the longest _KEEP and _RECOVER, the largest _MIRROR, and else the first. */
 const char *copies_overall(const AppOptions *options, const Version *version, CopyKey key);
 
 /* The same for the group of that service, and the longest _PAUSE, as fleet chooses. */

@@ -6,7 +6,7 @@
 #include "base/array.h"
 #include "base/json.h"
 
-const char *const copy_key_names[COPY_KEYS] = {"every", "keep", "pause", "to", "recover"};
+const char *const copy_key_names[COPY_KEYS] = {"every", "keep", "pause", "to", "recover", "mirror"};
 
 Version *version_new(const char *name) {
         _cleanup_version_ Version *version = calloc(1, sizeof(*version));

@@ -23,6 +23,7 @@ typedef enum CopyKey {
         COPY_KEY_PAUSE,
         COPY_KEY_TO,
         COPY_KEY_RECOVER,
+        COPY_KEY_MIRROR,
         COPY_KEYS
 } CopyKey;
 

@@ -224,6 +224,18 @@ int app_check_guarded_data(App *app, const AppPlan *plan);
 /* Prints the price of recovery by itself, or that it ends. */
 void app_describe_recovery(const App *app, const AppPlan *plan);
 
+/* ---- mirrors.c ---- */
+
+/* Refuses a mirror for which no two machines are fit, or whose size cannot work. */
+int app_check_mirrors(App *app, const AppPlan *plan);
+void app_describe_mirrors(const App *app, const Version *version);
+
+/* Whether a service has one before or after the change to that version. */
+bool app_has_mirrors(const App *app, const Version *version);
+
+/* Until fleet has made, grown or ended them, and the services work again. */
+int app_await_mirrors(App *app);
+
 /* ---- control.c ---- */
 
 /* Adds the services that those in the list depend on, directly or not. An optional one is left out while its machine is away. */

@@ -26,6 +26,7 @@ cli_sources += files(
   'previews.c',
   'published.c',
   'reach.c',
+  'mirrors.c',
   'recovery.c',
   'remarks.c',
   'remove.c',

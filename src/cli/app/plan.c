@@ -506,7 +506,7 @@ int app_check_plan(App *app, AppPlan *plan) {
             check_needs(app, plan->version) != 0 || read_neighbours(app) != 0 || app_check_fences(app, plan) != 0 ||
             app_check_published(app, plan->version) != 0 || app_forecast(app, plan->version, &plan->has_changes) != 0)
                 return CLI_FAILED;
-        return choose_pins(app, plan) ?: app_check_guarded_data(app, plan);
+        return choose_pins(app, plan) ?: app_check_guarded_data(app, plan) ?: app_check_mirrors(app, plan);
 }
 
 /* ---- the whole plan ---- */
@@ -540,6 +540,7 @@ static void print_remarks(App *app, const AppPlan *plan) {
         app_warn_of_unpublished_hosts(app, version);
         app_describe_copies(app, version);
         app_describe_recovery(app, plan);
+        app_describe_mirrors(app, plan->version);
         for (size_t i = 0; i < plan->sharing.after.length; i++) {
                 const char *remark = plan->sharing.after.items[i];
                 const bool is_known = string_list_contains(&plan->sharing.before, remark);

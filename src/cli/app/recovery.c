@@ -127,6 +127,7 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
         const Note price = rate_price(app, plan->version);
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
         _cleanup_string_list_ StringList told = {0};
+        bool keeps_ready = false; /* a group without a mirror recovers from a copy */
         uint64_t bytes;
 
         version_foreach (plan->version, service) {
@@ -144,6 +145,9 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
                         app_note(app, price, "The data recovers by itself. That is experimental, and has a price:");
                 (void)version_group_of(plan->version, service->name, &group);
                 (void)string_list_add_all(&told, &group);
+                if (*copies_of_group(&app->state.head.options, plan->version, service->name, COPY_KEY_MIRROR))
+                        continue;
+                keeps_ready = true;
                 app_note(app, NOTE(.kind = NOTE_RISK),
                          "  If the machine of %s is away for %s, up to %s of confirmed writes are discarded.",
                          service->name, duration_spell(app_copy_time(time)).text,
@@ -156,6 +160,8 @@ void app_describe_recovery(const App *app, const AppPlan *plan) {
         app_note(app, price,
                  "  While their machine cannot reach most voters, the traffic of these services is blocked: %s.",
                  text_of(&names));
+        if (!keeps_ready)
+                return;
         bytes = measure(app, plan);
         app_note(app, price, "  The machine with the copies needs room for one more full copy%s%s.",
                  bytes > 0 ? ": now " : "", bytes > 0 ? copies_size(bytes).text : "");

@@ -48,7 +48,7 @@ static size_t kept_of(const Service *service, Slice line) {
         if (str_starts_with(line.data, "Network=") || str_starts_with(line.data, "InternalNetwork="))
                 return strcspn(line.data, " \n");
         /* Outside of a group it has none of the service's data, and so needs no fence. */
-        if (str_starts_with(line.data, "RecoverAfter="))
+        if (str_starts_with(line.data, "RecoverAfter=") || str_starts_with(line.data, "Mirror="))
                 return service_shares_machine(service) ? line.length : 0;
         for (size_t i = 0; i < ARRAY_SIZE(whole); i++)
                 if (str_starts_with(line.data, whole[i]) && !memchr(line.data, '%', line.length))

@@ -649,7 +649,9 @@ static int read_names(FleetGroup *group, Deploy *deploy) {
 static const char *find_general_option(const Deploy *deploy) {
         for (CopyKey key = 0; key < COPY_KEYS; key++)
                 if (deploy->copy_options[key])
-                        return key == COPY_KEY_RECOVER ? "--recover-after" : "the options for copies";
+                        return key == COPY_KEY_MIRROR    ? "--mirror"
+                               : key == COPY_KEY_RECOVER ? "--recover-after"
+                                                         : "the options for copies";
         if (deploy->wishes[WISH_REDIRECT].length > 0)
                 return "--redirect";
         if (deploy->wishes[WISH_PUBLISH].length + deploy->wishes[WISH_UNPUBLISH].length > 0)
@@ -747,6 +749,8 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"recover-after", 0, OPTION_STRING, "TIME", NULL,
                  "start from the copy when the data's machine is away this long, such as 5min, or never; experimental",
                  &deploy.copy_options[COPY_KEY_RECOVER], NULL},
+                /* No package has faering-mirror until it has passed its proof, so each machine refuses this. */
+                {"mirror", 0, OPTION_STRING, "SIZE", NULL, NULL, &deploy.copy_options[COPY_KEY_MIRROR], NULL},
                 APP_NO_COPY_OPTION(deploy.no_copy),
                 {"delete-files", 0, OPTION_SWITCH, NULL, NULL,
                  "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,

@@ -129,7 +129,8 @@ void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer,
         }
         (void)buffer_printf(to, "the %s of ", str_equals(kind, "recover") ? "recovery" : kind);
         copies_join(json_object_get(transfer, "volumes"), to);
-        if (*target && !str_equals(kind, "rewind") && !json_object_get(transfer, "parts"))
+        if (*target && !str_equals(kind, "rewind") && !str_ends_with(kind, "mirroring") &&
+            !json_object_get(transfer, "parts"))
                 (void)buffer_printf(to, " %s %s", str_equals(kind, "recover") ? "on" : "to",
                                     machine_names_label(names, target).text);
 }
@@ -154,4 +155,10 @@ void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
         if (total >= bytes)
                 (void)buffer_printf(to, " of %s", copies_size((uint64_t)total).text);
         (void)buffer_append_byte(to, ')');
+}
+
+bool fleet_volume_is_mirrored(const json_t *volume) {
+        const json_t *mirror = json_object_get(volume, "mirror");
+
+        return mirror && !str_equals(json_text(mirror, "state"), "preparing");
 }

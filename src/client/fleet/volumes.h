@@ -52,3 +52,6 @@ bool fleet_transfer_why_has_problem(const json_t *transfer);
 
 /* Appends what it does or waits for, with the amount that was sent. */
 void fleet_transfer_progress(const json_t *transfer, Buffer *to);
+
+/* Whether its data is in a mirror now. fleet alone deletes such data. */
+bool fleet_volume_is_mirrored(const json_t *volume);

@@ -113,3 +113,25 @@ def test_the_holder_needs_room_for_all_that_the_home_leaves_to_it(three: Machine
     wait_for("the first runs on m2", lambda: "one.db" in three.sh("m2", "docker ps"), seconds=120)
     await_no_room("two")
     assert outlook(three, "two")["hostname"] == "m3" and not outlook(three, "two")["transfers"]
+
+
+def test_print_shows_the_mirror_or_what_it_cannot_cover(tmp_path: Path) -> None:
+    file = {"services": {"db": {"image": "x", "volumes": ["/rows", "./uploads:/uploads"]}, "web": {"image": "x"}}}
+    assert printed(tmp_path, file, *GUARDED, "--mirror", "1.5G").stdout.count("\nMirror=1.5G\n") == 1
+    assert 'Add "--recover-after 20s --copy-every 1h"' in printed(tmp_path, file, "--mirror", "1G").stderr
+    for size in ("20", "100M", "5T", "1G\nUser=root", "yes"):
+        assert printed(tmp_path, file, *GUARDED, "--mirror", size).returncode == 2
+    file["x-faering"] = {"mirror": "2G"}
+    assert "\nMirror=2G\n" in printed(tmp_path, file, *GUARDED).stdout
+    assert "Mirror=" not in printed(tmp_path, file, *GUARDED, "--mirror", "never").stdout
+    file["services"]["db"]["volumes"].append("/srv/rows:/more")
+    assert "/srv/rows is an absolute path" in printed(tmp_path, file, *GUARDED).stderr
+
+
+@needs_root
+def test_local_machines_refuse_a_mirror_before_anything_changes(three: Machines) -> None:
+    with shop(three, "unmirrored") as app:
+        app.deploy()
+        done = app.try_deploy(*GUARDED, "--mirror", "1G")
+        assert done.returncode == 1 and "it is a local machine" in " ".join(done.stderr.split()), done.stderr
+        assert not guarded(app)
