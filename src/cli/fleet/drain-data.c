@@ -91,6 +91,22 @@ static int put_only_holder_last(const json_t *volume, json_t *targets) {
         return 0;
 }
 
+/* A mirror's partner has the data already. */
+static int put_partner_first(const json_t *volume, json_t *targets) {
+        const char *partner = json_text(json_object_get(volume, "mirror"), "partner");
+        json_t *target;
+        size_t i;
+
+        json_array_foreach (targets, i, target) {
+                if (!str_equals(json_text(target, "id"), partner))
+                        continue;
+                if (json_array_insert(targets, 0, target) < 0)
+                        return -ENOMEM;
+                return json_array_remove(targets, i + 1);
+        }
+        return 0;
+}
+
 /* Leaves `ret_transfer` alone if the volume cannot move, but other instances outside of `machines` have its data. */
 static int order_move(FleetGroup *group, const json_t *volume, const StringList *machines, const char *named,
                       json_t **ret_transfer) {
@@ -102,7 +118,7 @@ static int order_move(FleetGroup *group, const json_t *volume, const StringList 
 
         if (code != 0)
                 return code;
-        if (put_only_holder_last(volume, targets) < 0)
+        if (put_only_holder_last(volume, targets) < 0 || put_partner_first(volume, targets) < 0)
                 return fleet_fail(group, "out of memory");
         json_array_foreach (targets, i, target) {
                 json_auto_t *plan = NULL,

@@ -67,7 +67,9 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
         json_array_foreach(json_object_get(loss, "machines"), i, item)
                 (void)string_list_add(&lost, json_string_value(item) ?: "");
         json_array_foreach(volumes, i, item) {
-                bool is_home = string_list_contains(&lost, json_text(item, "machine")) && !volume_is_spare(item, &lost);
+                const json_t *mirror = json_object_get(item, "mirror");
+                bool is_mirrored = json_flag(mirror, "partnerHasAll") && !string_list_contains(&lost, json_text(mirror, "partner"));
+                bool is_home = string_list_contains(&lost, json_text(item, "machine")) && !volume_is_spare(item, &lost) && !is_mirrored;
 
                 if ((is_home || copies_depend_on(item, &lost)) && !json_find(found, "name", volume_title(item)))
                         (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", volume_title(item), "loses",

@@ -155,7 +155,8 @@ static int remove_one(FleetGroup *group, json_t *volume) {
                 code = fleet_order_volume(group, "remove", volume, "");
         if (code == 0 && *json_text(volume, "machine")) {
                 (void)json_object_del(volume, "index"); /* the first order has changed it */
-                code = (has_files_to_delete(volume) ? delete_files(group, volume) : 0)
+                code = (has_files_to_delete(volume) && !fleet_volume_is_mirrored(volume) ? delete_files(group, volume)
+                                                                                         : 0)
                                ?: fleet_order_volume(group, "drop", volume, "");
         }
         if (code != 0)

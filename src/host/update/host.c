@@ -4,6 +4,7 @@
 #include <glob.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
 #include "host/update/disk.h"
@@ -13,6 +14,7 @@
 #include "store/client/node-walk.h"
 #include "store/client/wait.h"
 
+#define FLEET_SOCKET "unix:///run/faering/fleet.sock"
 #define FLEET_SELF "/faering/v1/machines/self"
 
 /* ---- the store ---- */
@@ -111,11 +113,26 @@ int host_list_keys(Host *host, const char *folder, json_t **ret, Error *error) {
         return 0;
 }
 
+/* Without its fleet, a machine serves no mirror. */
+static void find_lone_mirror(const Host *host, Voters *voters) {
+        _cleanup_http_link_ HttpLink link = {0};
+        json_auto_t *machine = NULL;
+
+        if (http_link_open(&link, host->settings.fleet ?: FLEET_SOCKET, NULL, NULL) >= 0 &&
+            http_link_do(&link, "GET", FLEET_SELF, NULL, &machine, NULL) >= 0)
+                TEXT_COPY(voters->lone_mirror, json_item(json_object_get(machine, "loneMirrors"), 0));
+}
+
 static int count_voters(System *system, Voters *ret, Error *error) {
         Host *host = container_of(system, Host, system);
         int r = open_tls(host, error);
 
-        return r < 0 ? r : members_count_voters(host->tls, ret, error);
+        if (r < 0)
+                return r;
+        r = members_count_voters(host->tls, ret, error);
+        if (r >= 0 && ret->votes)
+                find_lone_mirror(host, ret);
+        return r;
 }
 
 /* ---- fleet ---- */
@@ -135,7 +152,7 @@ static int drain(System *system, bool on, Error *error) {
         _cleanup_http_link_ HttpLink link = {0};
         json_auto_t *machine = NULL;
         Daemon fleet;
-        int r = http_link_open(&link, host->settings.fleet ?: "unix:///run/faering/fleet.sock", NULL, error);
+        int r = http_link_open(&link, host->settings.fleet ?: FLEET_SOCKET, NULL, error);
 
         if (r >= 0)
                 r = http_link_do(&link, "GET", FLEET_SELF, NULL, &machine, error);

@@ -23,6 +23,7 @@ const NotifyTopic notify_topics[] = {
         {"offsite", NOTIFY_ABOUT_ONE, "Off-site saving", " needs attention", " needed attention"},
         {"certificate", NOTIFY_ABOUT_NAME, "The certificate of ", " needs attention", " needed attention"},
         {"recovery", NOTIFY_ABOUT_NAME, "The recovery of ", " needs attention", " needed attention"},
+        {"mirror", NOTIFY_ABOUT_NAME, "The mirror of ", " needs attention", " needed attention"},
         {"transfer", NOTIFY_ABOUT_NAME, "The transfer of ", " is stuck", " was stuck"},
         {"copy", NOTIFY_ABOUT_NAME, "The copy of ", " needs attention", " needed attention"},
         {"drill", NOTIFY_ABOUT_NAME, "The drill of ", " needs attention", " needed attention"},

@@ -158,6 +158,9 @@ static void judge_volume(Judge *judge, const json_t *volume, json_t *told, json_
                 judge_recovery(judge, volume, group, fleet_transfer_of(volume, "recover"));
         if (!group || fleet_transfer_of(volume, "recover"))
                 return;
+        judge_mirror(judge, volume, group, spoken);
+        if (fleet_volume_is_mirrored(volume) && !json_flag(volume, "present"))
+                return;
         if (*json_text(volume, "machine") && !json_flag(volume, "present"))
                 judge_lost_home(judge, volume, group, spoken);
         else if (!str_equals(json_text(volume, "copyState"), "none") && speaks_for_group(volume, spoken))
@@ -170,11 +173,15 @@ static json_int_t age_of(const json_t *row) {
         return json_int(json_object_get(row, "copy"), "ageSec");
 }
 
-/* The other machines on which an instance works with the same data. NULL for an ordinary volume. */
+/* The other machines that have the same data, by a mirror or by an instance that works. NULL for an ordinary volume. */
 static json_t *list_other_homes(const Judge *judge, const json_t *volume) {
         const json_t *machines = json_object_get(volume, "alsoOn");
-        json_t *names = machines ? json_array() : NULL;
+        const json_t *mirror = json_object_get(volume, "mirror");
+        json_t *names;
 
+        if (json_flag(mirror, "partnerHasAll"))
+                return json_pack("[s]", machine_names_label(&judge->names, json_text(mirror, "partner")).text);
+        names = machines ? json_array() : NULL;
         for (size_t i = 0; i < json_array_size(machines); i++)
                 if (!str_equals(json_item(machines, i),
                                 json_text(volume, "machine"))) /* without it, a loss is overstated */

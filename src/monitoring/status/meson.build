@@ -21,6 +21,7 @@ status_sources = files(
   'next-attempt.c',
   'offsite.c',
   'problems.c',
+  'mirrors.c',
   'recovery.c',
   'resources.c',
   'roles.c',

@@ -4,6 +4,7 @@
 #include "base/shell-word.h"
 #include "base/text.h"
 #include "client/fleet/copies.h"
+#include "client/fleet/volumes.h"
 #include "monitoring/status/judge.h"
 
 static bool has_state(const json_t *volume, const char *state) {
@@ -24,6 +25,8 @@ char *judge_advise_on_lost_home(const Judge *judge, const json_t *volume) {
                                   "\"faering volume abandon %s\" lets its removal finish.",
                                   json_text(json_object_get(judge->facts, "ended"), name), home.text,
                                   shell_word(name).text);
+        if (fleet_volume_is_mirrored(volume))
+                return strdup(""); /* the mirror's own problem says what to do */
         if (!has_state(volume, "waiting") || !judge->has_majority)
                 return str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
                                   home.text, shell_word(name).text);
@@ -88,7 +91,7 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
                 note_recovered(judge, volume, group, recovered);
         if (!judge->has_majority || is_transferred || !str_equals(json_item(json_object_get(volume, "group"), 0), name))
                 return;
-        if (judge_has_ended(judge, volume))
+        if (judge_has_ended(judge, volume) || fleet_volume_is_mirrored(volume))
                 return;
         if (has_state(volume, "held") && (!json_flag(volume, "present") || judge_is_data_lost(volume)))
                 judge_add_problem(judge, PROBLEM_RECOVERY, name,

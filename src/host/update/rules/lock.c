@@ -69,6 +69,10 @@ static int change(System *system, const char *key, const char *id, bool take, Er
 static int check_majority(System *system, Voters *voters, Error *error) {
         int r = system->ops->count_voters(system, voters, error);
 
+        if (r >= 0 && *voters->lone_mirror)
+                return error_set(error, LOCK_NO_MAJORITY,
+                                 "the mirror of volume %s is alone on this machine; \"faering status\" says why",
+                                 voters->lone_mirror);
         /* A single voter could never reboot otherwise. */
         if (r < 0 || !voters->votes || voters->count == 1 || voters->others_healthy > voters->count / 2)
                 return r;

@@ -14,6 +14,7 @@ typedef enum Phase { PHASE_WAIT, PHASE_DRAIN, PHASE_STOP, PHASE_REBOOT, PHASES }
 typedef struct Voters {
         bool votes;
         size_t count, others_healthy;
+        char lone_mirror[130]; /* a volume whose last writes only this machine has; "": none */
 } Voters;
 
 enum { UNITS_DONE, UNITS_BUSY, UNITS_NO_FLEET };

@@ -23,6 +23,8 @@ typedef enum ProblemKind {
         PROBLEM_HOME_AWAY,
         PROBLEM_COPY,
         PROBLEM_RECOVERY,
+        PROBLEM_MIRROR,
+        PROBLEM_MIRROR_FULL,
         PROBLEM_TRANSFER,
         PROBLEM_WRITER,
         PROBLEM_DRILL,
