@@ -1,7 +1,6 @@
 """The three servers of stock_cluster.py with a mirrored application: MariaDB, SQLite and synced files. Clients outside write to it.
 
-m2 and m3 are the pair, so it spans this machine's kernel and that of Debian 13. Each keeps its files of the mirror on a second disk, which can fail.
-No command makes a mirror yet, so the test writes the record and brings faering-mirror along.
+All have Debian 13, and keep their files of mirrors on a second disk, which can fail. No package has faering-mirror yet, so the test brings it along.
 """
 import contextlib
 import json
@@ -15,7 +14,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import demo_images
-from debs import release
 from drbd_guests import MIRROR_PACKAGES
 from hostimage.common import ROOT, Failure, link, put, run
 from hostimage.lab import child_of
@@ -25,10 +23,11 @@ from stock_cluster import ADDRESS, STEP_SECONDS, Cluster
 from stock_guest import SlowGuest, make_disk, stock_lab, stock_root
 from stores import BUILD
 
-RECORD = "/_coreos.com/fleet/pair/shop"
-SIZE = 400 << 20
-FILES = "/var/lib/faering/containers/volumes/.mirrors"
-DISK_MIB = 600
+RECORDS = "/_coreos.com/fleet/pair"
+VOLUMES = "/var/lib/faering/containers/volumes"
+FILES = f"{VOLUMES}/.mirrors"
+FIRST_PORT = 2400
+DISK_MIB = 3072
 WORKING_DISK = f"0 {DISK_MIB * 2048} linear /dev/vdb 0"
 IMAGE = demo_images.Image("mirror-shop", ("mariadb-server-core", "mariadb-client-core", "sqlite3"),
                           ("usr/sbin/mariadbd", "usr/bin/mariadb", "usr/bin/sqlite3"), ("ENV PATH=/usr/bin:/usr/sbin",),
@@ -81,17 +80,18 @@ class Confirmation:
 class MirrorCluster(Cluster):
     guests: list[MirrorGuest]  # type: ignore[assignment]
     clients: subprocess.Popen[bytes] | None = None
+    name, port, minor = "", 0, 0  # of the mirror, when it was last paired
+    third: MirrorGuest  # that was neither of its two then
 
     @property
     def ledger(self) -> Path:
         return self.folder / "ledger"
 
-    @property
-    def third(self) -> MirrorGuest:
-        return self.guests[0]
-
     def record(self) -> dict:
-        return json.loads(self.sh(f"faering store get --quorum {RECORD}"))
+        """That of the mirror with the volumes, and its name. It is empty while there is none, or the store does not answer."""
+        done = self.run(f"for key in $(faering store ls --quorum {RECORDS}); do echo $key $(faering store get --quorum $key); done")
+        records = [{"name": key.rpartition("/")[2], **json.loads(text or "{}")} for key, _, text in (line.partition(" ") for line in done.stdout.splitlines())]
+        return next((record for record in records if record.get("volumes")), {})
 
     def member(self, role: str) -> MirrorGuest:
         machine = self.record()[role]["machine"]
@@ -102,20 +102,16 @@ class MirrorCluster(Cluster):
 
     # ---- the application ----
 
-    def make_mirror(self) -> None:
+    def prepare_shop(self) -> None:
         for guest in self.guests:
             put(self.folder / f"{guest.name}.id", guest.sh("cat /etc/machine-id"))
             guest.sh("install /root/faering-mirror /usr/libexec/faering/")
-        home, partner = ({"machine": self.machine_of(guest), "attachment": ""} for guest in self.guests[1:])
-        record = {"format": 1, "state": "filling", "epoch": "", "generation": 1, "size": SIZE, "minor": 7, "secret": os.urandom(16).hex(),
-                  "home": home, "partner": partner, "volumes": [f"shop_{name}" for name in SHOP["volumes"]]}
-        self.sh(f"faering store mk {RECORD} '{json.dumps(record)}'")
-
-    def deploy_shop(self) -> None:
         self.on_all(lambda guest: guest.sh(" ".join(f"'{word}'" for word in IMAGE.import_command()) + " </root/image.tar"))
         put(self.folder / "shop/compose.yaml", json.dumps(SHOP))
+
+    def deploy_shop(self, options: str) -> str:
         names = " ".join(f"--publish front:{port}={kind}.test" for port, kind in enumerate(KINDS, 81))
-        print(self.sh(f"cd shop; faering deploy --yes {names} --copy-every 1h --recover-after 20s 2>&1"))
+        return self.sh(f"cd shop; faering deploy --yes {names} --copy-every 1h --recover-after 20s {options} 2>&1")
 
     def start_clients(self) -> None:
         put(self.ledger, "")
@@ -146,16 +142,17 @@ class MirrorCluster(Cluster):
 
     def describe(self) -> str:
         logs = "journalctl -n 25 --no-pager -o short-monotonic -t faering-fleet -t faering-mirror; grep cs: /proc/drbd; dmesg | tail -n 25"
-        return "\n".join([self.status(), *(f"{guest.name}:\n{guest.ssh(logs).stdout}" for guest in self.guests[1:])])
+        return "\n".join([self.status(), *(f"{guest.name}:\n{guest.ssh(logs).stdout}" for guest in self.guests)])
 
     def is_paired(self) -> bool:
-        done = self.run(f"faering store get --quorum {RECORD}")
-        record = json.loads(done.stdout) if done.returncode == 0 else {}
+        record = self.record()
         if record.get("state") != "paired":
             return False
         attachments = {record[role]["machine"]: record[role]["attachment"] for role in ("home", "partner")}
-        check = "grep -q 'cs:Connected.*UpToDate/UpToDate' /proc/drbd; cat /run/faering/mirrors/shop/attachment"
-        return all(guest.ssh(check).stdout == attachments[self.machine_of(guest)] for guest in self.guests[1:])
+        self.name, self.minor, self.port = record["name"], record["minor"], FIRST_PORT + record["minor"]
+        [self.third] = [guest for guest in self.guests if self.machine_of(guest) not in attachments]
+        check = f"grep -q 'cs:Connected.*UpToDate/UpToDate' /proc/drbd; cat /run/faering/mirrors/{self.name}/attachment"
+        return all(guest.ssh(check).stdout == attachments[self.machine_of(guest)] for guest in self.guests if guest is not self.third)
 
     def await_paired(self) -> None:
         self.clock.wait_until(self.describe, self.is_paired, 600)
@@ -197,10 +194,9 @@ def add_files(root: Path) -> None:
 @contextlib.contextmanager
 def mirror_cluster(folder: Path, packages: Path) -> Iterator[MirrorCluster]:
     """The servers are off."""
-    releases = [release(), release(), "trixie"]
-    roots = {name: stock_root(packages, name, MIRROR_PACKAGES) for name in releases}
+    root = stock_root(packages, "trixie", MIRROR_PACKAGES)
     demo_images.make((IMAGE,), BUILD)
     with stock_lab(folder, STEP_SECONDS) as lab, slow_clock(folder) as clock:
         run("mkfs.ext4", "-q", "-m", "0", "-E", "lazy_itable_init=0", folder / "second.img", f"{DISK_MIB}M")
-        disks = {name: make_disk(lab, root, add_files) for name, root in roots.items()}
-        yield MirrorCluster(lab, clock, [MirrorGuest(lab, number, roots[name], disks[name], clock) for number, name in enumerate(releases, 1)], packages)
+        disk = make_disk(lab, root, add_files)
+        yield MirrorCluster(lab, clock, [MirrorGuest(lab, number, root, disk, clock) for number in (1, 2, 3)], packages)

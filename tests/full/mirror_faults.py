@@ -10,7 +10,7 @@ from mirror_cluster import WORKING_DISK, MirrorCluster, MirrorGuest
 TAKEOVER_SECONDS = 30
 BOOT_ID = "cat /proc/sys/kernel/random/boot_id"
 CUT_LINK = """nft 'add table ip cut; add chain ip cut in { type filter hook input priority -10; }
-add rule ip cut in tcp dport 2407 drop; add rule ip cut in tcp sport 2407 drop'"""
+add rule ip cut in tcp dport 2400-2655 drop; add rule ip cut in tcp sport 2400-2655 drop'"""
 MEND_LINK = "nft delete table ip cut"
 
 

@@ -54,7 +54,7 @@ def freeze_with_dirty_pages(cluster: MirrorCluster, is_foreign: bool) -> Freeze:
     if is_foreign:
         home.sh("cd /var/lib/faering/containers/volumes/shop_files/_data; rm -f hog; dd if=/dev/zero of=hog bs=1M count=1 2>&1")
     home.sh("docker run -d --name hog --network none -v shop_files:/files mirror-shop sleep 1000")
-    write, freeze = f"docker exec -d hog sh -c '{HOG}'", "drbdsetup suspend-io 7"
+    write, freeze = f"docker exec -d hog sh -c '{HOG}'", f"drbdsetup suspend-io {cluster.minor}"
     home.sh(f"{freeze}; {write}" if is_foreign else f"{write}; sleep 4; {freeze}")
     begun = read_uptime(home)
     cluster.clock.sleep(25)
@@ -71,7 +71,7 @@ def freeze_with_dirty_pages(cluster: MirrorCluster, is_foreign: bool) -> Freeze:
 def press(cluster: MirrorCluster, seconds: float) -> str:
     """Leaves both machines next to no memory, for so long by the real clock. Meanwhile the mirror is written to without a sync, the kernel
     has to kill a process on each, and the link breaks, so that the fence handler must start. Returns a line about it."""
-    pair, begun, end, rounds = cluster.guests[1:], cluster.clock.now(), time.monotonic() + seconds, 0
+    pair, begun, end, rounds = [cluster.member("home"), cluster.member("partner")], cluster.clock.now(), time.monotonic() + seconds, 0
     boots = [guest.sh(BOOT_ID) for guest in pair]
     try:
         while time.monotonic() < end:

@@ -1,7 +1,7 @@
 """A mirrored application on Debian's kernels, under systemd and with containers: no confirmed write is lost, and no machine needs a reboot.
 
 The tests share the cluster of mirror_cluster.py, and run in their order. With -s they print their figures. By default each fault comes once, and memory is
-short for five minutes. The whole proof takes about four hours: FAERING_MIRROR_FAULTS=60 FAERING_MIRROR_MINUTES=60.
+short for five minutes. The whole proof takes about three hours: FAERING_MIRROR_FAULTS=60 FAERING_MIRROR_MINUTES=60.
 """
 import os
 import platform
@@ -11,7 +11,7 @@ from collections.abc import Iterator
 import pytest
 from debs import packages_of
 from mirror_cluster import MirrorCluster, mirror_cluster
-from mirror_faults import FAULTS, home_loses_cable, play
+from mirror_faults import FAULTS, play
 from mirror_pressure import freeze_with_dirty_pages, press
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the guests are for x86-64")
@@ -28,9 +28,9 @@ def cluster_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mirror
         cluster.boot()
         cluster.set_up()
         cluster.deploy()  # a neighbour, which also brings the tunnel and the address
-        cluster.make_mirror()
+        cluster.prepare_shop()
+        print(cluster.deploy_shop("--mirror 512M"))
         cluster.await_paired()
-        cluster.deploy_shop()
         cluster.start_clients()
         cluster.await_writes()
         yield cluster
@@ -39,11 +39,12 @@ def cluster_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mirror
 def test_only_the_other_machine_reaches_the_mirrors_port(cluster: MirrorCluster):
     """DRBD listens only while it has no connection."""
     home, partner = cluster.member("home"), cluster.member("partner")
-    address = home.sh("cut -d : -f 1 /run/faering/mirrors/shop/link")
-    partner.sh("systemctl kill --kill-who=main --signal=STOP faering-fleet; drbdsetup disconnect $(cat /run/faering/mirrors/shop/link) --force")
+    link = f"/run/faering/mirrors/{cluster.name}/link"
+    address = home.sh(f"cut -d : -f 1 {link}")
+    partner.sh(f"systemctl kill --kill-who=main --signal=STOP faering-fleet; drbdsetup disconnect $(cat {link}) --force")
     try:
         cluster.clock.wait_until(home.drbd, lambda: "WFConnection" in home.drbd())
-        knock = f"busybox nc -w 1 {address} 2407 -e true"
+        knock = f"busybox nc -w 1 {address} {cluster.port} -e true"
         assert partner.ssh(knock).returncode == 0
         assert cluster.third.ssh(knock).returncode != 0
         assert home.ssh(f"docker exec shop.front.1 {knock}").returncode != 0
@@ -58,7 +59,6 @@ def test_a_fault_loses_no_write(cluster: MirrorCluster, number: int):
 
 
 def test_no_container_finds_a_mirrored_volume_empty(cluster: MirrorCluster):
-    """By now, each machine has been the home."""
     partner = cluster.member("partner")
     done = partner.ssh("docker run --rm -v shop_db:/db mirror-shop true")
     assert done.returncode != 0 and "is mirrored, and is not mounted on this machine now" in done.stderr
@@ -66,17 +66,10 @@ def test_no_container_finds_a_mirrored_volume_empty(cluster: MirrorCluster):
 
 
 @pytest.mark.parametrize("is_foreign", [False, True])
-@pytest.mark.parametrize("number", [2, 3])
-def test_neighbours_work_while_the_mirror_is_frozen(cluster: MirrorCluster, number: int, is_foreign: bool):
-    if cluster.member("home").number != number:
-        play(cluster, home_loses_cable)
+def test_neighbours_work_while_the_mirror_is_frozen(cluster: MirrorCluster, is_foreign: bool):
     freeze = freeze_with_dirty_pages(cluster, is_foreign)
     print(freeze)
-    assert max(freeze.longest["store"], freeze.longest["commit"]) < ANSWER_SECONDS
-    if freeze.kernel.startswith("6.1."):  # it has no strict limits, so large writes crawl until the freeze ends
-        assert freeze.longest["upload"] < freeze.seconds
-    else:
-        assert freeze.longest["upload"] < ANSWER_SECONDS
+    assert max(freeze.longest.values()) < ANSWER_SECONDS
     cluster.await_paired()
     cluster.check_rows()
 

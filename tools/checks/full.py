@@ -28,6 +28,7 @@ CANDIDATES = {
     "full-drbd-model": "tests/sim-fleet/drbd.c tests/sim-fleet/drbd-script.c tests/data/drbd",
     "full-fallback-application": f"{PACKAGING} docs/formats src/app/model",
     "full-mirror": "src/fleet/pair src/fleet/recovery tests/data/mirror tests/full/slow-clock.c",
+    "full-mirror-changes": "src/fleet/pair src/fleet/copy src/data/copier src/cli/app/mirrors.c tests/data/mirror tests/full/slow-clock.c",
     "full-network": "src/host/boot tests/data/network",
     "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
     "full-setup-packages": f"{PACKAGING} setup data/setup",
