@@ -139,7 +139,7 @@ static void test_a_home_marks_one_disk_only(void **state) {
 static void test_a_record_that_is_not_understood_is_not_a_new_volume(void **state) {
         static const char *const texts[] = {"", "{\"name\":\"db\",\"machine\":\"a\"}",
                                             "{\"state\":\"settled\",\"generation\":0,\"machine\":\"a\"}",
-                                            "{\"format\":3,\"state\":\"open\",\"generation\":0}"};
+                                            "{\"format\":4,\"state\":\"open\",\"generation\":0}"};
         VolumeWitness witnesses[] = {HAS("a", VOLUME_NOTHING, 0, 0)};
 
         (void)state;
