@@ -29,21 +29,26 @@ static PairSite site_of(const LocalPairs *pairs, const char *name, const PairRec
                           .store = pairs->store};
 }
 
-static void measure_usage(const char *point, void *result) {
+/* One more than the free bytes, so 0 means that they are not known. */
+static void measure_room(const char *point, void *result) {
         struct statvfs info;
 
         if (statvfs(point, &info) == 0)
-                *(uint64_t *)result = (uint64_t)(info.f_blocks - info.f_bavail) * info.f_frsize;
+                *(uint64_t *)result = (uint64_t)info.f_bavail * info.f_frsize + 1;
 }
 
+/* What XFS takes for itself counts as used. */
 static int look(PairHost *host, const char *name, const PairRecord *record, PairDevice *ret, Error *error) {
         const PairSite site = site_of(container_of(host, LocalPairs, base), name, record);
         const int r = pair_site_look(&site, ret, error);
+        uint64_t room = 0;
 
-        if (r >= 0 && ret->mounted > 0 && !ret->drbd.is_frozen) /* without an answer, the last figure stays */
-                (void)bounded_call(measure_usage, pair_run_path(&site, PAIR_MOUNT_POINT).text, &ret->used,
-                                   sizeof(ret->used));
-        return r;
+        if (r < 0 || ret->mounted == 0 || ret->drbd.is_frozen)
+                return r;
+        if (bounded_call(measure_room, pair_run_path(&site, PAIR_MOUNT_POINT).text, &room, sizeof(room)) >= 0 &&
+            room > 0)
+                ret->used = ret->filled - min_of(ret->filled, room - 1);
+        return 0;
 }
 
 static int offer(PairHost *host, PairOffer *ret) {
