@@ -98,7 +98,7 @@ static int attach_loops(const PairSite *site, const char *data, const char *meta
         if (r < 0)
                 return r;
         return RUN(error, "drbdsetup", "attach", minor.text, data, meta, "flexible", "--fencing=resource-and-stonith",
-                   "--on-io-error=detach", "--discard-zeroes-if-aligned=no", "--c-fill-target=1M", "--c-min-rate=4M",
+                   "--on-io-error=detach", "--discard-zeroes-if-aligned=no", "--c-fill-target=1M", "--c-min-rate=25M",
                    "--c-max-rate=100M");
 }
 
@@ -150,7 +150,8 @@ static int connect_with(const PairSite *site, const char *discard, Error *error)
                 return r;
         return RUN(error, "drbdsetup", "connect", join(PAIR_RESOURCE_PREFIX, site->name).text, own.text, peer.text,
                    "--protocol=C", "--ping-int=3", "--ping-timeout=20", "--timeout=25", "--connect-int=3",
-                   "--cram-hmac-alg=sha256", join("--shared-secret=", site->record.secret).text, discard);
+                   "--max-buffers=8000", "--cram-hmac-alg=sha256", join("--shared-secret=", site->record.secret).text,
+                   discard);
 }
 
 int pair_connect(const PairSite *site, Error *error) {
