@@ -2,6 +2,7 @@
 
 The tests share the cluster of mirror_cluster.py, and run in their order. The application begins with plain volumes.
 """
+import json
 import platform
 import re
 from collections.abc import Iterator
@@ -57,7 +58,7 @@ def forget_confirmations(cluster: MirrorCluster) -> None:
 
 
 def data_lost(cluster: MirrorCluster, guest: MirrorGuest) -> str:
-    [loss] = cluster.ask(f"fleet whatif node-loss {guest.name}")["losses"]
+    [loss] = json.loads(cluster.run(f"faering fleet whatif node-loss {guest.name} -o json").stdout)["losses"]
     return next(row["data"] for row in loss["applications"] if row["application"] == "shop")
 
 

@@ -44,7 +44,7 @@ void volume_format_size(const json_t *size, Buffer *to) {
 
 static void write_copy(const Cell *cell) {
         const json_t *volume = cell->row;
-        const json_t *copy = json_object_get(volume, "copy");
+        const json_t *copy = json_object_get(volume, "copy"), *mirror = json_object_get(volume, "mirror");
         const char *state = json_text(volume, "copyState");
 
         if (!json_is_object(copy))
@@ -55,6 +55,11 @@ static void write_copy(const Cell *cell) {
                                     json_flag(copy, "present") ? "" : " (away)", copies_age(copy).text);
         if (str_equals(state, "overdue"))
                 cell_put(cell, ", overdue");
+        if (json_flag(mirror, "partnerHasAll"))
+                (void)buffer_printf(cell->text, "; mirror on %s",
+                                    fleet_machine_label(json_text(mirror, "partner")).text);
+        else if (mirror)
+                (void)buffer_printf(cell->text, "; mirror %s", json_text(mirror, "state"));
 }
 
 static void write_home(const Cell *cell) {

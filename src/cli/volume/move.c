@@ -2,6 +2,21 @@
 #include "base/json.h"
 #include "cli/volume/volume.h"
 
+/* No files are sent: the new home is the mirror's partner, or becomes that first. */
+static void describe_handover(const VolumeCommand *command, const json_t *plan, VolumePlan *shown) {
+        const json_t *mirror = json_object_get(command->volume, "mirror");
+        const MachineLabel to = fleet_machine_label(json_text(plan, "to"));
+
+        volume_name_units(command->all, json_object_get(plan, "volumes"),
+                          "go along, and stop while the mirror changes its home", volume_plan_downtime(shown));
+        if (!str_equals(json_text(mirror, "partner"), json_text(plan, "to")))
+                (void)buffer_printf(volume_plan_loss(shown),
+                                    "\n%s first replaces %s as the mirror's partner, and receives %s. Until then, the "
+                                    "mirror is alone.",
+                                    to.text, fleet_machine_label(json_text(mirror, "partner")).text,
+                                    copies_size(json_amount(mirror, "reservedBytes")).text);
+}
+
 static void describe_move(const VolumeCommand *command, const json_t *plan, VolumePlan *shown) {
         Buffer *facts = &shown->facts;
         const MachineLabel from = fleet_machine_label(json_text(plan, "from")),
@@ -13,6 +28,10 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Volu
         (void)buffer_append_string(facts, "This moves ");
         volume_name_several(names, facts);
         (void)buffer_printf(facts, " from %s to %s.", from.text, to.text);
+        if (fleet_volume_is_mirrored(command->volume)) {
+                describe_handover(command, plan, shown);
+                return;
+        }
         volume_name_units(command->all, names, "go along, and stop while the last changes are sent",
                           volume_plan_downtime(shown));
         json_array_foreach (names, i, name) {

@@ -94,7 +94,12 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
                                     json_text(plan, "cannotRun"));
         else
                 volume_name_units(command->all, names, "will run there", facts);
-        if (json_object_get(plan, "parts"))
+        if (fleet_volume_is_mirrored(volume))
+                (void)buffer_printf(
+                        facts,
+                        "\nThe mirror may have later writes: %s. Its machines set its files aside, and delete nothing.",
+                        json_text(json_object_get(volume, "mirror"), "why"));
+        else if (json_object_get(plan, "parts"))
                 (void)buffer_append_string(facts, "\nMake sure that the machines which had this data are off. If one "
                                                   "returns, its data is set aside: neither used nor deleted.");
         else if (is_home_away(volume))

@@ -94,7 +94,7 @@ VolumeVerdictKind mirror_amend_verdict(const Registry *registry, const char *vol
         buffer_clear(why);
         (void)buffer_printf(why, "volume %s is mirrored, and ", volume);
         needs_person = describe_wait(registry, pair, volume, why);
-        if (kind == VERDICT_HOME_AWAY)
+        if (kind == VERDICT_HOME_AWAY || kind == VERDICT_ASKING)
                 return kind;
         return needs_person ? VERDICT_MISSING : VERDICT_ASKING;
 }
