@@ -24,6 +24,7 @@ typedef struct Pair {
         Pairing *pairing;
         char *name;
         PairDevice device; /* at the last look */
+        uint64_t idle_at;  /* the index of the record with which this machine was found to have nothing to do */
         Usec frozen_since; /* 0: it was not frozen then */
         Activity activity;
         PairStep step; /* that is under way. Its record has no volumes */

@@ -280,14 +280,28 @@ static void take_next_step(Pair *pair, const RegistryPair *known, const PairCase
                 (void)take_step(pair, known, &upkeep);
 }
 
+/* Most machines have nothing of most pairs, and only a change of the record can alter that. */
+static bool has_no_part(const Pair *pair, const RegistryPair *known) {
+        const char *machine = pair->pairing->config.machine;
+        const PairReport *told = registry_pair_report(pair->pairing->registry, machine, pair->name);
+
+        return !pair_record_member(&known->record, machine) && !pair->device.has_files && !pair->device.has_arrivals &&
+               pair->activity == ACTIVITY_NONE && !pair->is_reporting && !(told && told->has_files) &&
+               registry_has_reached(pair->pairing->registry, pair->reported);
+}
+
 static void tend_pair(Pairing *pairing, const RegistryPair *known) {
         Pair *pair = provide_pair(pairing, known->name);
-        const bool has_looked = pair && look_at_device(pair, &known->record);
+        bool has_looked;
         PairCase facts;
         PairStep step;
 
-        if (!has_looked || pair->device.has_files || pair->device.has_arrivals ||
-            pair_record_member(&known->record, pairing->config.machine))
+        if (pair && pair->idle_at == known->index && has_no_part(pair, known))
+                return;
+        has_looked = pair && look_at_device(pair, &known->record);
+        if (has_looked && has_no_part(pair, known))
+                pair->idle_at = known->index;
+        else
                 pairing->next = min_of(pairing->next, pairing->now + LOOK_EVERY);
         if (!has_looked)
                 return;
@@ -349,7 +363,7 @@ void pairing_registry_changed(Pairing *pairing, RegistryChange change) {
                 map_foreach (&pairing->pairs, entry) {
                         Pair *pair = entry->value;
 
-                        pair->written = pair->reported = 0;
+                        pair->written = pair->reported = pair->idle_at = 0;
                 }
         pairing->has_changed |= change == REGISTRY_LOADED || change == REGISTRY_MACHINE || change == REGISTRY_VOLUME ||
                                 change == REGISTRY_REPORT || change == REGISTRY_UNIT;
