@@ -182,6 +182,19 @@ def home_loses_disk_and_link(scene: Scene) -> None:
     scene.home.mend_disk()
 
 
+def partner_returns_without_its_disk(scene: Scene) -> None:
+    """The home is still frozen then, so DRBD later takes that disk for up to date. The store is away, and the partner's fleet does nothing."""
+    scene.cluster.third.set_cable(False)
+    scene.partner.sh(f"systemctl kill --kill-who=main --signal=STOP faering-store faering-fleet; {CUT_LINK}")
+    scene.partner.sh(f"while grep -q cs:Connected /proc/drbd; do sleep 0.5; done; sleep 3; drbdsetup detach {scene.cluster.minor} --force; {MEND_LINK}")
+    scene.await_drbd(scene.home, "UpToDate/Diskless", 15)
+    scene.cluster.third.set_cable(True)
+    scene.partner.sh("systemctl kill --kill-who=main --signal=CONT faering-store faering-fleet")
+    scene.expect_writes(scene.home)
+    scene.cluster.await_paired()
+    assert "oos:0" in scene.home.sh("cat /proc/drbd")
+
+
 def partner_is_lost_with_the_majority(scene: Scene) -> None:
     """Nobody can tell the home whether it may go on, so it gives its frozen device up."""
     scene.cluster.third.set_cable(False)
@@ -225,8 +238,8 @@ def handler_dies(scene: Scene) -> None:
 FAULTS: list[Callable[[Scene], None]] = [
     home_loses_power, partner_loses_power, home_loses_cable, home_loses_cable_briefly, partner_loses_cable, link_is_cut, home_loses_disk,
     partner_loses_disk, partners_disk_hangs, homes_fleet_hangs, daemons_crash, store_is_away, home_reboots, both_lose_power,
-    partner_loses_disk_then_both_power, home_loses_disk_and_link, partner_is_lost_with_the_majority, home_shuts_down_while_frozen,
-    home_loses_power_while_alone, handler_dies]
+    partner_loses_disk_then_both_power, home_loses_disk_and_link, partner_returns_without_its_disk, partner_is_lost_with_the_majority,
+    home_shuts_down_while_frozen, home_loses_power_while_alone, handler_dies]
 
 
 def play(cluster: MirrorCluster, fault: Callable[[Scene], None]) -> str:
