@@ -115,6 +115,8 @@ static bool fills_volumes(const CopierJob *job) {
 static int read_source(CopierJob *job, json_t *stamps, Error *error) {
         const char *copy = fills_volumes(job) ? json_text(job->json, "copy") : "";
 
+        if (!*copy && json_flag(job->json, "final") && pairs_is_written_to(job->shelf->machine))
+                return error_set(error, TEMPORARY, "a container can still write to it");
         if (!*copy && !bodies_can_send(job->shelf->machine)) {
                 tell(job, json_pack("{sb}", "unreadable", true));
                 return error_set(error, -EIO, "a file cannot be read");

@@ -227,6 +227,8 @@ static void send_write(Drbd *drbd, DrbdNode *node) {
         if (goes_to_peer && write_to_disk(drbd, peer, node->write)) {
                 peer->cached = node->write;
                 is_written = true;
+        } else {
+                node->has_marks |= is_written;
         }
         if (node->awaits_data && goes_to_peer)
                 return;
@@ -410,6 +412,7 @@ bool drbd_finish_target(Drbd *drbd) {
         }
         target->data = source->data;
         target->cached = 0;
+        source->has_marks = target->has_marks = false;
         target->meta = source->meta;
         remember_bitmap(&target->meta);
         next = target->state;
@@ -438,6 +441,7 @@ bool drbd_create(Drbd *drbd, DrbdNode *node, bool is_first) {
         if (node->is_broken || node->state.role != PAIR_ROLE_NONE)
                 return false;
         node->has_files = true;
+        node->has_marks = false;
         node->data = (WriteSet){0};
         node->stored = (DrbdMeta){0};
         if (is_first)
@@ -573,6 +577,10 @@ bool drbd_down(DrbdNode *node) {
                 return false;
         forget_device(node);
         return true;
+}
+
+void drbd_fail_disk(Drbd *drbd, DrbdNode *node) {
+        fail_disk(drbd, node);
 }
 
 void drbd_power_off(Drbd *drbd, DrbdNode *node) {

@@ -43,6 +43,7 @@ typedef enum DrbdWriteState {
 typedef struct DrbdNode {
         /* These outlast the power. */
         bool has_files, is_broken;
+        bool has_marks; /* in its bitmap */
         DrbdMeta stored;
         WriteSet data;
 
@@ -96,6 +97,7 @@ void drbd_write(Drbd *drbd, DrbdNode *node, unsigned write);
 /* ---- what happens by itself ---- */
 
 void drbd_cut(Drbd *drbd, bool is_cut);
+void drbd_fail_disk(Drbd *drbd, DrbdNode *node); /* now, as when it writes its metadata */
 void drbd_power_off(Drbd *drbd, DrbdNode *node);
 
 /* A node that is stale finds its connection gone. */

@@ -34,6 +34,12 @@ bool pairs_is_noted(const Machine *machine, const char *volume) {
         return machine->world->pairs && place_of(machine)->is_noted[index_of(volume)];
 }
 
+bool pairs_is_written_to(const Machine *machine) {
+        const Side *side = pairs_side(machine);
+
+        return side && side->has_user && side->node->write_state != DRBD_WRITE_NONE;
+}
+
 FakeDirectory *pairs_receiving_place(Machine *machine, const json_t *job, const char *volume) {
         const json_t *into = json_object_get(job, "into");
         const Side *side = pairs_side(machine);

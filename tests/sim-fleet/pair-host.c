@@ -69,6 +69,7 @@ void side_look(const Side *side, PairDevice *ret) {
         TEXT_COPY(ret->attachment, side->attachment);
         if (side->node->state.role == PAIR_ROLE_NONE)
                 return;
+        ret->drbd.has_unsent = side->node->has_marks && side->node->state.disk != PAIR_DISK_NONE;
         ret->file_size = side->file_size;
         ret->size = world_of(side)->pairs->size;
         ret->filled = side->filled;
@@ -473,8 +474,9 @@ void pairs_watch_power_off(Machine *machine) {
         PairWorld *pairs = machine->world->pairs;
         unsigned cached;
 
-        if (pairs)
-                pairs->places[machine->index].progress = (PairProgress){0};
+        if (!pairs)
+                return;
+        pairs->places[machine->index].progress = (PairProgress){0};
         if (!side)
                 return;
         cached = side->node->cached;

@@ -209,9 +209,10 @@ static Usec find_patience(const Stage *stage) {
         if (!registry_pair_of(stage->world->seen, group_volumes[0]) || stage->mirror_gib == 0)
                 return TIME_TO_SETTLE + PAIR_PARTNER_PATIENCE;
         for (const Side *side = pairs->sides; side < pairs->sides + 2; side++) {
-                const PairReport *report = registry_pair_report(stage->world->seen, side->machine->id, side->name);
+                const DrbdNode *other = pairs->sides[side == pairs->sides].node;
 
-                if (report && report->is_refused)
+                if (side->node->state.role == PAIR_ROLE_PRIMARY && side->node->state.disk == PAIR_DISK_UP_TO_DATE &&
+                    other->has_files && other->stored.bitmap == side->node->meta.current)
                         return REFUSED_PATIENCE;
         }
         return TIME_TO_SETTLE;
@@ -336,12 +337,14 @@ static void home_loses_its_disk(Stage *stage) {
 
 static void home_reboots(Stage *stage) {
         Side *home = home_of(stage), *partner = partner_of(stage);
+        const Usec life = draw(stage, 9 * SEC);
 
         hang(partner->machine, draw(stage, 2) * 9 * SEC);
         reboot(home);
-        pass(stage, draw(stage, 9 * SEC));
+        pass(stage, life);
         machine_power_off(home->machine);
-        expect_service(stage, partner, stage->due + TIME_TO_TAKE_OVER);
+        /* A registration that has had no pulse yet lasts for its whole time. */
+        expect_service(stage, partner, stage->due + TIME_TO_TAKE_OVER + (life < SEC / 4 ? stage->world->plan.ttl : 0));
 }
 
 static void home_shuts_down(Stage *stage) {
@@ -453,6 +456,22 @@ static void partner_reboots_unnoticed(Stage *stage) {
         strike(home->machine, BLOW_UNHEARD, 15 * SEC);
         pairs_of(stage)->is_flaky = true;
         pass(stage, 30 * SEC);
+}
+
+/* The home is still frozen when they connect again, so DRBD takes the partner's disk for up to date when that is back. */
+static void partner_returns_without_its_disk(Stage *stage) {
+        Side *home = home_of(stage), *partner = partner_of(stage);
+
+        faults_set_store(stage->world, STORE_IS_SILENT);
+        machine_crash(partner->machine);
+        set_tunnel(stage, false);
+        pass(stage, 6 * SEC);
+        set_disk(partner, false);
+        drbd_fail_disk(&pairs_of(stage)->drbd, partner->node);
+        set_tunnel(stage, true);
+        await_link(stage, home, PAIR_LINK_CONNECTED);
+        faults_set_store(stage->world, STORE_WELL);
+        expect_service(stage, home, 30 * SEC);
 }
 
 /* The backup is from before a takeover. If the former home has thawed its writes since, DRBD finds both disks changed. */
@@ -594,11 +613,8 @@ static void ask_for(Stage *stage, unsigned gib) {
         put_units(stage, true);
 }
 
-/* Returns when a transfer has reached a step that is drawn, or after a while. */
-static void await_some_step(const Stage *stage) {
-        static const TransferStep steps[] = {STEP_SENDING, STEP_STOPPING, STEP_FINISHING, STEP_SWITCHING};
-        const TransferStep step = steps[draw(stage, ARRAY_SIZE(steps))];
-
+/* Returns when a transfer of the mirror is in that step, or after a while. */
+static void await_step(const Stage *stage, TransferStep step) {
         for (const Usec end = stage->world->now + 60 * SEC; !stage->world->failed && stage->world->now < end;
              pass(stage, LOOK / 10))
                 map_foreach (registry_transfers(stage->world->seen), entry) {
@@ -609,23 +625,42 @@ static void await_some_step(const Stage *stage) {
                 }
 }
 
-/* The first fault is often one that makes the partner take over, and the engine's swaps may come after that. */
+static void await_some_step(const Stage *stage) {
+        static const TransferStep steps[] = {STEP_SENDING, STEP_STOPPING, STEP_FINISHING, STEP_SWITCHING};
+
+        await_step(stage, steps[draw(stage, ARRAY_SIZE(steps))]);
+}
+
+static void delay_all_swaps(const Stage *stage, Usec most) {
+        for (size_t i = 0; i < stage->world->plan.machines; i++)
+                stage->world->machines[i].link.swap_delay = most;
+}
+
+/* The engine's swap is still on its way when the partner takes over, and the next engine finds the transfer in the middle. */
+static void lose_home_at_the_switch(const Stage *stage, Machine *home) {
+        await_step(stage, STEP_FINISHING);
+        delay_all_swaps(stage, 200 * SEC);
+        await_step(stage, STEP_SWITCHING);
+        pass(stage, SEC / 2);
+        machine_power_off(home);
+        pass(stage, stage->due - 5 * SEC);
+        delay_all_swaps(stage, 0);
+        pass(stage, 200 * SEC);
+}
+
 static void disturb(Stage *stage) {
         Machine *home = &stage->world->machines[world_machine(stage->world, first_volume(stage)->record.machine)];
+        const uint64_t how = draw(stage, 4);
 
-        for (size_t i = 0; i < stage->world->plan.machines; i++)
-                stage->world->machines[i].link.swap_delay = 0;
-        await_some_step(stage);
-        if (draw(stage, 2)) {
-                for (size_t i = 0; i < stage->world->plan.machines; i++)
-                        stage->world->machines[i].link.swap_delay = draw(stage, 2) * 40 * SEC;
-                pass(stage, draw(stage, SEC / 10));
+        if (how < 2)
+                lose_home_at_the_switch(stage, home);
+        else
+                await_some_step(stage);
+        if (how == 2) {
                 machine_power_off(home);
                 pass(stage, 3 * stage->due);
         }
-        for (size_t i = 0; i < stage->world->plan.machines; i++)
-                stage->world->machines[i].link.swap_delay = 0;
-        if (draw(stage, 2))
+        if (how == 3 || draw(stage, 2))
                 faults_pile_up(stage);
 }
 
@@ -679,6 +714,7 @@ static const struct {
         {"the pairing comes late", pairing_comes_late},
         {"the takeover comes late", takeover_comes_late},
         {"the partner reboots unnoticed", partner_reboots_unnoticed},
+        {"the partner returns without its disk", partner_returns_without_its_disk},
         {"the store is restored", store_is_restored},
         {"a person chooses the survivor", person_chooses_the_survivor},
         {"the partner is gone for good", partner_is_gone_for_good},

@@ -88,7 +88,8 @@ bool place_has_arrivals(const Machine *machine);
 void place_check_deletion(const Machine *machine, uint64_t switched, const char *what);
 void place_write(Machine *machine);
 
-/* False in other seeds. */
+/* These two are false in other seeds. A database whose write is under way cannot end, whatever its unit says. */
+bool pairs_is_written_to(const Machine *machine);
 bool pairs_is_noted(const Machine *machine, const char *volume);
 
 /* For a job of faering-copy that has "into". NULL: the mirror is not mounted. */
