@@ -245,10 +245,21 @@ void store_run(World *world) {
 
 /* ---- the seam ---- */
 
-static Usec draw_swap_delay(const Link *link, const StoreRequest *request) {
-        Random *chance = &link->world->link_chance;
+static bool is_switch(const char *text) {
+        _cleanup_pair_record_ PairRecord record = {0};
 
-        if (link->swap_delay == 0 || request->verb != STORE_SET || !strstr(request->key, "/" PAIR_KEY "/") || random_chance(chance, 1, 2))
+        return pair_record_read(text, &record) >= 0 && record.switched > record.generation;
+}
+
+static Usec draw_swap_delay(const Link *link, const StoreRequest *request) {
+        World *world = link->world;
+        Random *chance = &world->link_chance;
+
+        if (request->verb != STORE_SET || !strstr(request->key, "/" PAIR_KEY "/"))
+                return 0;
+        if (world->now < world->switches_held_until && is_switch(request->value))
+                return world->switches_held_until - world->now;
+        if (link->swap_delay == 0 || random_chance(chance, 1, 2))
                 return 0;
         return random_below(chance, link->swap_delay);
 }

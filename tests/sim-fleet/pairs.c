@@ -631,20 +631,13 @@ static void await_some_step(const Stage *stage) {
         await_step(stage, steps[draw(stage, ARRAY_SIZE(steps))]);
 }
 
-static void delay_all_swaps(const Stage *stage, Usec most) {
-        for (size_t i = 0; i < stage->world->plan.machines; i++)
-                stage->world->machines[i].link.swap_delay = most;
-}
-
 /* The engine's swap is still on its way when the partner takes over, and the next engine finds the transfer in the middle. */
 static void lose_home_at_the_switch(const Stage *stage, Machine *home) {
         await_step(stage, STEP_FINISHING);
-        delay_all_swaps(stage, 200 * SEC);
+        stage->world->switches_held_until = stage->world->now + 60 * SEC + 2 * stage->due;
         await_step(stage, STEP_SWITCHING);
         pass(stage, SEC / 2);
         machine_power_off(home);
-        pass(stage, stage->due - 5 * SEC);
-        delay_all_swaps(stage, 0);
         pass(stage, 200 * SEC);
 }
 

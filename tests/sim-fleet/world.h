@@ -306,6 +306,7 @@ struct World {
         uint64_t tie;
         Heap timers;
         Random chance, link_chance, people_chance;
+        Usec switches_held_until; /* no write of a pair's record that switches its data arrives before */
         bool verbose, failed, healed, over;
         char violation[VIOLATION_MAX];
         char story[STORY_LINES][STORY_LINE_MAX];
