@@ -183,7 +183,7 @@ def home_loses_disk_and_link(scene: Scene) -> None:
 
 
 def partner_returns_without_its_disk(scene: Scene) -> None:
-    """The home is still frozen then, so DRBD later takes that disk for up to date. The store is away, and the partner's fleet does nothing."""
+    """The home is still frozen then, and goes on without any verdict. The store is away, and the partner's fleet does nothing."""
     scene.cluster.third.set_cable(False)
     scene.partner.sh(f"systemctl kill --kill-who=main --signal=STOP faering-store faering-fleet; {CUT_LINK}")
     scene.partner.sh(f"while grep -q cs:Connected /proc/drbd; do sleep 0.5; done; sleep 3; drbdsetup detach {scene.cluster.minor} --force; {MEND_LINK}")

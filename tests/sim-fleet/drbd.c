@@ -171,6 +171,8 @@ static void change_one(Drbd *drbd, DrbdNode *node, DrbdState next) {
         } else if (now->peer_disk == PAIR_DISK_NONE && before.peer_role != PAIR_ROLE_PRIMARY &&
                    now->peer_role == PAIR_ROLE_PRIMARY) {
                 begin_generation(drbd, node);
+        } else if (now->peer_disk == PAIR_DISK_NONE && before.peer_disk == PAIR_DISK_UNKNOWN && is_primary(node)) {
+                begin_generation(drbd, node);
         }
 }
 
@@ -227,8 +229,6 @@ static void send_write(Drbd *drbd, DrbdNode *node) {
         if (goes_to_peer && write_to_disk(drbd, peer, node->write)) {
                 peer->cached = node->write;
                 is_written = true;
-        } else {
-                node->has_marks |= is_written;
         }
         if (node->awaits_data && goes_to_peer)
                 return;
@@ -412,7 +412,6 @@ bool drbd_finish_target(Drbd *drbd) {
         }
         target->data = source->data;
         target->cached = 0;
-        source->has_marks = target->has_marks = false;
         target->meta = source->meta;
         remember_bitmap(&target->meta);
         next = target->state;
@@ -441,7 +440,6 @@ bool drbd_create(Drbd *drbd, DrbdNode *node, bool is_first) {
         if (node->is_broken || node->state.role != PAIR_ROLE_NONE)
                 return false;
         node->has_files = true;
-        node->has_marks = false;
         node->data = (WriteSet){0};
         node->stored = (DrbdMeta){0};
         if (is_first)

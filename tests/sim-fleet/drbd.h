@@ -43,7 +43,6 @@ typedef enum DrbdWriteState {
 typedef struct DrbdNode {
         /* These outlast the power. */
         bool has_files, is_broken;
-        bool has_marks; /* in its bitmap */
         DrbdMeta stored;
         WriteSet data;
 

@@ -52,6 +52,7 @@ test('sim-mirror', sim_fleet, args: ['--mirror', '--seeds', '1-1'], suite: 'unit
 test('sim-recovery-move', sim_fleet, args: ['--recovery', '--seeds', '646-646'], suite: 'unit', timeout: 120)
 
 drbd_script = executable('drbd-script', 'drbd-script.c', 'drbd.c', include_directories: source_root, dependencies: [fleet_pair_dep], install: false)
-foreach name : ['blackout', 'disk-and-link', 'disk-and-link-by-default', 'disk-at-verdict', 'diskless-peer', 'hiccup', 'home-disk', 'partner-disk', 'partner-reboots', 'takeover']
+foreach name : ['blackout', 'disk-and-link', 'disk-and-link-by-default', 'disk-at-verdict', 'diskless-peer', 'hiccup', 'home-disk',
+                'partner-disk', 'partner-reboots', 'partner-returns-diskless', 'takeover']
   test('drbd-' + name, drbd_script, args: files('../data/drbd' / name + '.txt'), suite: 'unit')
 endforeach

@@ -69,7 +69,6 @@ void side_look(const Side *side, PairDevice *ret) {
         TEXT_COPY(ret->attachment, side->attachment);
         if (side->node->state.role == PAIR_ROLE_NONE)
                 return;
-        ret->drbd.has_unsent = side->node->has_marks && side->node->state.disk != PAIR_DISK_NONE;
         ret->file_size = side->file_size;
         ret->size = world_of(side)->pairs->size;
         ret->filled = side->filled;

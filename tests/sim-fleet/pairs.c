@@ -458,7 +458,7 @@ static void partner_reboots_unnoticed(Stage *stage) {
         pass(stage, 30 * SEC);
 }
 
-/* The home is still frozen when they connect again, so DRBD takes the partner's disk for up to date when that is back. */
+/* The home is still frozen when they connect again, and then goes on without any verdict. */
 static void partner_returns_without_its_disk(Stage *stage) {
         Side *home = home_of(stage), *partner = partner_of(stage);
 

@@ -3,8 +3,7 @@
  *
  *      7: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s---F-
  *
- * The next line ends with "oos:" and the kilobytes that are out of sync. During a resynchronisation, a further one has
- * "sync'ed: 12.5%".
+ * During a resynchronisation, one of the next lines has "sync'ed: 12.5%".
  */
 #include "fleet/pair/device.h"
 
@@ -69,10 +68,11 @@ static int parse_words(const char *line, DrbdState *ret) {
         return 0;
 }
 
-/* The number behind a label in the lines that follow the device's, without its fraction. 0: there is none. */
-static uint64_t parse_figure(Slice rest, const char *label) {
+/* `rest` follows the device's line. */
+static unsigned parse_percent(Slice rest) {
+        static const char label[] = "sync'ed:";
         Slice line, number;
-        uint64_t figure;
+        uint64_t percent;
 
         while (rest.data && slice_split(&rest, '\n', &line) && !memmem(line.data, line.length, " cs:", 4)) {
                 const char *at = memmem(line.data, line.length, label, strlen(label));
@@ -81,8 +81,8 @@ static uint64_t parse_figure(Slice rest, const char *label) {
                         continue;
                 at += strlen(label);
                 line = (Slice){at, (size_t)(line.data + line.length - at)};
-                if (slice_split(&line, '.', &number) && str_parse_u64(slice_trim(number), UINT64_MAX, &figure) >= 0)
-                        return figure;
+                if (slice_split(&line, '.', &number) && str_parse_u64(slice_trim(number), 100, &percent) >= 0)
+                        return (unsigned)percent;
         }
         return 0;
 }
@@ -105,8 +105,7 @@ int drbd_state_parse(Slice text, unsigned minor, DrbdState *ret) {
                 words[line.length] = '\0';
                 if (parse_words(words, ret) < 0)
                         return -EBADMSG;
-                ret->percent = (unsigned)min_of(parse_figure(text, "sync'ed:"), (uint64_t)100);
-                ret->has_unsent = parse_figure(text, " oos:") > 0;
+                ret->percent = parse_percent(text);
                 return 0;
         }
         *ret = (DrbdState){0};

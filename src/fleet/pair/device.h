@@ -47,7 +47,6 @@ typedef struct DrbdState {
         PairDisk disk, peer_disk;
         bool is_frozen;   /* all reads and writes wait */
         unsigned percent; /* of a resynchronisation that is under way */
-        bool has_unsent;  /* its bitmap has writes that the peer lacks */
 } DrbdState;
 
 /* How far a machine's volumes follow the record. Each member is one above the record's; 0: not since the boot. */

@@ -11,7 +11,7 @@ enum { FORMAT = 1 };
 
 bool pair_standing_equals(const PairStanding *a, const PairStanding *b) {
         return str_equals(a->attachment, b->attachment) && a->since == b->since && a->is_in_step == b->is_in_step &&
-               a->is_ahead == b->is_ahead && a->has_unsent == b->has_unsent;
+               a->is_ahead == b->is_ahead;
 }
 
 bool pair_report_equals(const PairReport *a, const PairReport *b) {
@@ -30,7 +30,6 @@ int pair_report_write(const PairReport *report, Buffer *to) {
         json_field_u64(&json, "since", report->standing.since);
         json_field_bool(&json, "inStep", report->standing.is_in_step);
         json_field_bool(&json, "ahead", report->standing.is_ahead);
-        json_field_bool(&json, "unsent", report->standing.has_unsent);
         json_field_u64(&json, "fileSize", report->file_size);
         json_field_bool(&json, "hasFiles", report->has_files);
         json_field_bool(&json, "whole", report->is_whole);
@@ -49,8 +48,7 @@ int pair_report_read(const char *text, PairReport *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
         PairReport report = {.standing = {.since = json_amount(object, "since"),
                                           .is_in_step = json_flag(object, "inStep"),
-                                          .is_ahead = json_flag(object, "ahead"),
-                                          .has_unsent = json_flag(object, "unsent")},
+                                          .is_ahead = json_flag(object, "ahead")},
                              .file_size = json_amount(object, "fileSize"),
                              .has_files = json_flag(object, "hasFiles"),
                              .is_whole = json_flag(object, "whole"),

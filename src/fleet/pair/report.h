@@ -15,7 +15,6 @@ typedef struct PairStanding {
         uint64_t since;                  /* the membership that its files are of; 0: it has none, or cannot tell */
         bool is_in_step;                 /* with that attachment, it has found itself connected and up to date */
         bool is_ahead;                   /* DRBD knows that the other machine lacks writes, and will send them */
-        bool has_unsent;                 /* its bitmap has writes, whatever DRBD says of the other machine */
 } PairStanding;
 
 typedef struct PairReport {

@@ -134,11 +134,6 @@ static PairStep decide_for_working_home(const PairCase *pair) {
                 return run(PAIR_JOB_ABORT, "its disk on this machine has failed");
         if (has_successor(pair->record) && !drbd->is_frozen)
                 return change_partner(pair);
-        /* A frozen home that reconnects to a peer without a disk begins no new generation. When that disk is back, DRBD
-         * calls it up to date. A disconnect begins one, and the next meeting sends the bitmap's writes. */
-        if (is_replicated && drbd->has_unsent)
-                return swap(pair_record_alone(pair->record, &pair->device), PAIR_JOB_DISCONNECT,
-                            "the partner lacks writes, and must catch up");
         if (is_replicated)
                 return pair_up(pair);
         if (drbd->is_frozen) /* the handler decides */
@@ -205,8 +200,6 @@ static PairStep decide_in_new_epoch(const PairCase *pair, bool is_home) {
         if (pair->device.drbd.link == PAIR_LINK_STANDALONE)
                 return run_if_current(pair, PAIR_JOB_CONNECT);
         if (!is_home || !pair->is_undisputed || !has_met(&pair->device.drbd))
-                return stay();
-        if (!pair->peer_report || pair->peer_report->standing.has_unsent)
                 return stay();
         TEXT_COPY(next.epoch, pair->epoch);
         next.generation =

@@ -36,15 +36,6 @@ static void test_each_device_has_its_own_line(_unused_ void **unused) {
         assert_int_equal(parse("", 0).role, PAIR_ROLE_NONE);
 }
 
-static void test_connected_device_may_have_writes_that_its_peer_lacks(_unused_ void **unused) {
-        static const char text[] =
-                " 0: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:0 wo:f oos:0\n"
-                " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n    ns:0 wo:f oos:12\n";
-
-        assert_false(parse(text, 0).has_unsent);
-        assert_true(parse(text, 1).has_unsent);
-}
-
 static void test_device_without_a_network_has_no_protocol(_unused_ void **unused) {
         DrbdState state = parse(" 0: cs:StandAlone ro:Secondary/Unknown ds:Consistent/DUnknown   r-----\n", 0);
 
@@ -77,7 +68,6 @@ static void test_unknown_words_are_not_guessed(_unused_ void **unused) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_each_device_has_its_own_line),
-                cmocka_unit_test(test_connected_device_may_have_writes_that_its_peer_lacks),
                 cmocka_unit_test(test_device_without_a_network_has_no_protocol),
                 cmocka_unit_test(test_passing_states_promise_least),
                 cmocka_unit_test(test_unknown_words_are_not_guessed),

@@ -47,7 +47,6 @@ static PairStanding describe_standing(const PairDevice *device) {
         standing.is_in_step = drbd->link == PAIR_LINK_CONNECTED && drbd->disk == PAIR_DISK_UP_TO_DATE &&
                               drbd->peer_role == PAIR_ROLE_PRIMARY;
         standing.is_ahead = drbd->peer_disk == PAIR_DISK_INCONSISTENT || drbd->peer_disk == PAIR_DISK_OUTDATED;
-        standing.has_unsent = drbd->has_unsent;
         return standing;
 }
 
