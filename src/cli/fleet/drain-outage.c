@@ -28,16 +28,19 @@ static size_t list_services(const json_t *units, const char *application, Buffer
 
 static bool has_partner(const json_t *volumes, const json_t *loss, const char *unit) {
         const json_t *volume;
-        size_t i;
+        size_t i, n_mirrored = 0;
 
         json_array_foreach (volumes, i, volume) {
                 const json_t *mirror = json_object_get(volume, "mirror");
 
-                if (json_has_text(json_object_get(volume, "users"), unit))
-                        return json_flag(mirror, "partnerHasAll") &&
-                               !json_has_text(json_object_get(loss, "machines"), json_text(mirror, "partner"));
+                if (!json_has_text(json_object_get(volume, "users"), unit))
+                        continue;
+                if (!json_flag(mirror, "partnerHasAll") ||
+                    json_has_text(json_object_get(loss, "machines"), json_text(mirror, "partner")))
+                        return false;
+                n_mirrored++;
         }
-        return false;
+        return n_mirrored > 0;
 }
 
 /* Whether a partner takes over each of the application's units that the reboot stops. */
