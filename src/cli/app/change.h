@@ -227,7 +227,13 @@ void app_describe_recovery(const App *app, const AppPlan *plan);
 int app_check_mirrors(App *app, const AppPlan *plan);
 void app_describe_mirrors(const App *app, const Version *version);
 
-/* Until fleet has made, grown or ended them, and the services work again. An earlier command may have asked for that. */
+/* Whether a service asks for one before or after the change to that version. */
+bool app_has_mirrors(const App *app, const Version *version);
+
+/* Whether fleet says that it makes, grows or ends one. An earlier command may have asked for that. */
+bool app_mirrors_are_changing(const App *app);
+
+/* Until fleet has made, grown or ended them, and the services work again. */
 int app_await_mirrors(App *app);
 
 /* ---- control.c ---- */

@@ -336,6 +336,19 @@ static void tell_result(const App *app, const json_t *all) {
         }
 }
 
+bool app_has_mirrors(const App *app, const Version *version) {
+        return *copies_overall(&app->state.head.options, version, COPY_KEY_MIRROR) ||
+               (app->state.current && *copies_overall(&app->state.head.before, app->state.current, COPY_KEY_MIRROR));
+}
+
+bool app_mirrors_are_changing(const App *app) {
+        json_auto_t *all = NULL;
+
+        if (!version_is_tied(app->state.current) || fleet_client_get_volumes(app->fleet, &all, NULL) < 0)
+                return false;
+        return find_volume(app, all, is_under_way);
+}
+
 int app_await_mirrors(App *app) {
         _cleanup_(wait_deinit) Wait wait = {0};
 

@@ -22,6 +22,7 @@ typedef struct Before {
         bool has_options;  /* the switch brings others */
         bool is_undo;      /* it takes back a change that had not ended well */
         bool copies_begin; /* it is the first to ask for copies */
+        bool has_mirrors;  /* before or after */
         unsigned restores; /* of AppChange */
 } Before;
 
@@ -165,7 +166,7 @@ static int report_success(App *app, const Before *before, const RolloutStep *res
                 return CLI_FAILED;
         warn_of_memory_kills(app);
         print_running(app, &unserved);
-        if (version_is_tied(app->state.current) && app_await_mirrors(app) != 0)
+        if ((before->has_mirrors || app_mirrors_are_changing(app)) && app_await_mirrors(app) != 0)
                 return CLI_FAILED;
         if (before->copies_begin)
                 app_report_first_copy(app);
@@ -197,7 +198,8 @@ static int run_switch(App *app, AppChange *change) {
                 .has_options = !app_options_equal(&head->options, &head->before, true),
                 .is_undo = version->number == head->current && head->pending > 0 && head->pending != head->current,
                 .restores = change->restores,
-                .copies_begin = app_copies_begin(app, version)};
+                .copies_begin = app_copies_begin(app, version),
+                .has_mirrors = app_has_mirrors(app, version)};
 
         if (app_options_copy(&before.options, &head->before) < 0)
                 return app_out_of_memory(app);
