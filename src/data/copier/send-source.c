@@ -82,6 +82,8 @@ int sender_check_marks(Sender *sender, Error *error) {
 
                 if (r < 0)
                         return r;
+                if (found.content == VOLUME_NOTHING && local_volumes_is_mirrored(&sender->job->volumes, name))
+                        return error_set(error, -ENODATA, "the mirror of volume %s was not mounted", name);
                 if (found.mark != json_amount(sender->volumes, name))
                         return error_set(error, -ENODATA, "the data of volume %s is not on this machine's disks", name);
         }
