@@ -263,8 +263,12 @@ def test_abandoned_volumes_start_empty_in_a_new_mirror(cluster: MirrorCluster):
         guest.sh(f"rm -rf {FILES}/*+aside-*")
 
 
-def test_a_removal_frees_both_machines(cluster: MirrorCluster):
+@pytest.mark.parametrize("has_plain_data", [False, True])
+def test_a_removal_frees_both_machines(cluster: MirrorCluster, has_plain_data: bool):
     cluster.stop_clients()
+    if has_plain_data:  # it stays until the services have worked for 10 s
+        cluster.sh("cd shop; faering deploy --yes --mirror 512M --copy-every 1h --recover-after 20s; faering app stop shop")
+        assert cluster.home_of().sh(f"ls -d {VOLUMES}/shop_db/plain.*")
     print(cluster.sh("faering app remove shop --volumes --yes 2>&1"))
     for guest in cluster.guests:
         cluster.clock.wait_until(f"{guest.name} has nothing of it",

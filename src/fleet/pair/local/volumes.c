@@ -326,6 +326,27 @@ static int delete_plain_data(const PairSite *site, const PairVolumes *volumes, E
         return r;
 }
 
+/* The folder of a removed volume has stayed for its plain data. One with a mark or a note has got new data since. */
+static int remove_emptied_folders(const PairSite *site, Error *error) {
+        const PairVolumes *obsolete = &site->record.obsolete;
+
+        for (size_t i = 0; i < obsolete->length; i++) {
+                const char *name = obsolete->items[i].name;
+                VolumeFinding found;
+                int r;
+
+                if (obsolete->items[i].replaced == 0 ||
+                    access(pair_volume_path(site, name, VOLUME_MIRROR_FILE).text, F_OK) == 0)
+                        continue;
+                r = look_in(site, site->volumes_dir, name, &found, error);
+                if (r >= 0 && found.content == VOLUME_EMPTY && found.mark == 0 && found.incoming == 0)
+                        r = remove_unless_needed(site, name, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 int pair_sweep(const PairSite *site, Error *error) {
         const PairRecord *record = &site->record;
         int r;
@@ -336,6 +357,9 @@ int pair_sweep(const PairSite *site, Error *error) {
         if (r < 0)
                 return r;
         r = delete_plain_data(site, &record->obsolete, error);
+        if (r < 0)
+                return r;
+        r = remove_emptied_folders(site, error);
         if (r < 0)
                 return r;
         r = is_mounted(site) ? sweep_file_system(site, error) : 0;
