@@ -70,6 +70,19 @@ def test_existing_data_goes_into_a_mirror(cluster: MirrorCluster):
     assert "is mirrored" in cluster.member("partner").ssh("docker volume rm shop_files").stderr
 
 
+def test_the_last_commit_of_sqlite_outlasts_a_takeover_when_nobody_else_syncs(cluster: MirrorCluster):
+    """The sync of any other writer would also carry the deletion of the journal to the partner."""
+    home = cluster.member("home")
+    cluster.stop_clients()
+    home.sh("docker exec shop.front.1 sqlite3 /sqlite/quiet.db 'create table t (n); insert into t values (1); insert into t values (2)'")
+    cluster.switch_off(home)
+    cluster.check_rows()
+    assert cluster.member("home").sh("docker exec shop.front.1 sqlite3 /sqlite/quiet.db 'select max(n) from t'") == "2"
+    cluster.switch_on(home)
+    cluster.start_clients()
+    cluster.check_all()
+
+
 def test_a_mirror_that_is_alone_is_a_problem(cluster: MirrorCluster):
     home, partner = cluster.member("home"), cluster.member("partner")
     partner.sh(CUT_LINK)

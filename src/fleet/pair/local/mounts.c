@@ -66,6 +66,7 @@ int pair_bind(const PairSite *site, const char *inner, const char *files, Error 
         return 0;
 }
 
+/* By default, SQLite commits by deleting its journal, and does not sync that. Without MS_DIRSYNC, the partner would undo it. */
 int pair_mount(const PairSite *site, Error *error) {
         const PairPath point = pair_run_path(site, PAIR_MOUNT_POINT);
         _cleanup_free_ char *device = str_printf("/dev/drbd%u", site->record.minor);
@@ -74,7 +75,7 @@ int pair_mount(const PairSite *site, Error *error) {
 
         if (r < 0)
                 return r;
-        if (mount(device, point.text, "xfs", 0, NULL) < 0)
+        if (mount(device, point.text, "xfs", MS_DIRSYNC, NULL) < 0)
                 return error_set_errno(error, -errno, "cannot mount %s", device);
         r = pair_arrange_with(site, true, error);
         if (r < 0)
