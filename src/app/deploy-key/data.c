@@ -2,8 +2,11 @@
  * Keeps a deploy key from leaving the administrator's data behind, and from weakening its copies. What keys have added since
  * the granted version, a key may also remove. No deploy deletes a volume, so that data is kept.
  */
+#include <errno.h>
+
 #include "app/deploy-key/internal.h"
 #include "app/draft/copying.h"
+#include "base/text.h"
 #include "fleet/unit/application-keys.h"
 
 static const char *const file_keys[COPY_KEYS] = {"copy_every", "copy_keep",     "copy_pause",
@@ -117,6 +120,76 @@ static void check_unchanged(const KeyCheck *check, const Service *service, CopyK
                    *wanted ? wanted : APP_COPY_NEVER);
 }
 
+/* The lines of its unit that choose machines, sorted. */
+static int write_machine_choice(const Service *service, Buffer *to) {
+        _cleanup_string_list_ StringList lines = {0};
+        Slice rest = slice_from(service->unit), line;
+
+        while (slice_split(&rest, '\n', &line))
+                if ((str_starts_with(line.data, "MachineName=") || str_starts_with(line.data, "MachineMetadata=")) &&
+                    string_list_add_slice(&lines, line) < 0)
+                        return -ENOMEM;
+        string_list_sort(&lines);
+        for (size_t i = 0; i < lines.length; i++)
+                text_list(to, lines.items[i]);
+        return buffer_failed(to) ? -ENOMEM : 0;
+}
+
+static bool is_mirrored(const KeyCheck *check, const Version *version, const char *service) {
+        return version_service(version, service) &&
+               *copies_of_group(&check->app->head.options, version, service, COPY_KEY_MIRROR);
+}
+
+/* 1: the service chooses no machines, or those that the administrator has chosen for the same mirror. */
+static int has_granted_choice(const KeyCheck *check, const Service *service) {
+        _cleanup_buffer_ Buffer wanted = BUFFER_INIT;
+        _cleanup_string_list_ StringList group = {0};
+
+        if (write_machine_choice(service, &wanted) < 0 ||
+            version_group_of(check->wanted.version, service->name, &group) < 0)
+                return -ENOMEM;
+        if (buffer_length(&wanted) == 0)
+                return 1;
+        for (size_t i = 0; i < group.length; i++) {
+                _cleanup_buffer_ Buffer granted = BUFFER_INIT;
+
+                if (!is_mirrored(check, check->granted.version, group.items[i]))
+                        continue;
+                if (write_machine_choice(version_service(check->granted.version, group.items[i]), &granted) < 0)
+                        return -ENOMEM;
+                if (str_equals(text_of(&wanted), text_of(&granted)))
+                        return 1;
+        }
+        return 0;
+}
+
+static bool are_apart(const Version *version, const char *first, const char *second) {
+        const Service *one = version_service(version, first), *other = version_service(version, second);
+
+        return one && other &&
+               (service_conflicts_with(one, version->name, second) ||
+                service_conflicts_with(other, version->name, first));
+}
+
+/* The partner takes over only if the whole group may run there. */
+static void check_takeover(const KeyCheck *check, const Service *service) {
+        const Refusal refusal = {GRAVITY_RESTRICTION, service->name, .key = "x-faering"};
+        int r;
+
+        if (!is_mirrored(check, check->wanted.version, service->name))
+                return;
+        r = has_granted_choice(check, service);
+        check->refusals->lacks_memory |= r < 0;
+        if (r == 0)
+                key_refuse(check, refusal, "choose machines for %s, which could keep it from its mirror's partner",
+                           service->name);
+        version_foreach (check->wanted.version, other)
+                if (other != service && are_apart(check->wanted.version, service->name, other->name) &&
+                    !are_apart(check->granted.version, service->name, other->name))
+                        key_refuse(check, refusal, "keep %s apart from %s, which could be on its mirror's partner",
+                                   service->name, other->name);
+}
+
 void key_check_data(const KeyCheck *check) {
         version_foreach (check->app->current, old) {
                 const Service *granted = version_service(check->granted.version, old->name);
@@ -128,5 +201,6 @@ void key_check_data(const KeyCheck *check) {
                 check_copies(check, service);
                 check_unchanged(check, service, COPY_KEY_RECOVER);
                 check_unchanged(check, service, COPY_KEY_MIRROR);
+                check_takeover(check, service);
         }
 }

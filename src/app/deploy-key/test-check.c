@@ -445,6 +445,30 @@ static void test_data_and_copies_stay(void **state) {
         expect_each(cases, ARRAY_SIZE(cases));
 }
 
+#define MIRRORED COPIES("mirror: 1G")
+#define OWN_KEYS(keys) "    x-faering: {" keys "}\n"
+#define SHARES "    volumes: [rows:/rows]\n"
+
+static void test_a_key_cannot_keep_a_group_from_its_mirrors_partner(_unused_ void **state) {
+        static const Case cases[] = {
+                {DB MIRRORED, DB OWN_KEYS("machines: [m1]") MIRRORED, .refusal = "choose machines for db"},
+                {DB MIRRORED, DB OWN_KEYS("machines: [disk=ssd]") MIRRORED, .refusal = "choose machines for db"},
+                {DB MIRRORED, DB COPIES("mirror: 1G, machines: [m1, m2]"), .refusal = "choose machines for db"},
+                {DB MIRRORED, DB OTHER SHARES OWN_KEYS("machines: [m1]") MIRRORED,
+                 .refusal = "choose machines for other"},
+                {DB OTHER OWN_KEYS("machines: [m1]") MIRRORED, DB OTHER SHARES OWN_KEYS("machines: [m1]") MIRRORED,
+                 .refusal = "choose machines for other"},
+                {DB OTHER MIRRORED, DB OWN_KEYS("apart: x") OTHER OWN_KEYS("apart: x") MIRRORED,
+                 .refusal = "keep db apart from other"},
+                {DB OTHER MIRRORED, DB OTHER OWN_KEYS("machines: [m1]") MIRRORED, .refusal = NULL},
+                {DB COPIES("mirror: 1G, machines: [m1, m2]"), DB OTHER SHARES COPIES("mirror: 1G, machines: [m2, m1]"),
+                 .refusal = NULL},
+                {DB, DB OWN_KEYS("machines: [m1]"), .refusal = NULL},
+        };
+
+        expect_each(cases, ARRAY_SIZE(cases));
+}
+
 #define DB_AND_NEW "volumes: {rows: , new: }\nservices:\n  db:\n    image: db\n"
 
 static void test_a_key_takes_back_the_data_that_it_has_added(_unused_ void **state) {
@@ -602,6 +626,7 @@ int main(void) {
                 cmocka_unit_test(test_restrictions_stay),
                 cmocka_unit_test(test_instances_and_limits_have_bounds),
                 cmocka_unit_test(test_data_and_copies_stay),
+                cmocka_unit_test(test_a_key_cannot_keep_a_group_from_its_mirrors_partner),
                 cmocka_unit_test(test_a_key_takes_back_the_data_that_it_has_added),
                 cmocka_unit_test(test_grants_have_an_extent),
                 cmocka_unit_test(test_paths_lie_in_the_archive),
