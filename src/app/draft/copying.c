@@ -168,6 +168,25 @@ static const char *first_file_key(const json_t *own) {
         return NULL;
 }
 
+/* A group has one mirror, of the largest size that its services ask for. */
+static int warn_of_overruled_mirrors(ComposeProject *project, const AppDraft *draft) {
+        version_foreach (draft->version, service) {
+                const json_t *model = json_object_get(json_object_get(draft->work, service->name), "model");
+                const json_t *own = json_object_get(model, "x-faering");
+                const char *size = copies_value(&(AppOptions){0}, draft->version, service, COPY_KEY_MIRROR);
+
+                if (!*size || !json_object_get(own, "mirror") ||
+                    copies_amount(COPY_KEY_MIRROR, json_text(own, "mirror")) == copies_amount(COPY_KEY_MIRROR, size))
+                        continue;
+                if (compose_warn(project, own, "mirror",
+                                 "%s gets the mirror of %s that another service of its group asks for. Services that "
+                                 "share data have one mirror",
+                                 service->name, size) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error) {
         const json_t *top = json_object_get(project->model, "x-faering"), *work;
         _cleanup_copy_settings_ CopySettings common = {0};
@@ -198,7 +217,7 @@ int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error) {
                         return -ENOMEM;
         }
         if (has_data || !first_file_key(top))
-                return 0;
+                return warn_of_overruled_mirrors(project, draft);
         return compose_warn(project, top, first_file_key(top), "no service has data, so %s has no effect",
                             first_file_key(top));
 }

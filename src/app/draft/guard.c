@@ -9,6 +9,7 @@
 #include "base/app-keys.h"
 #include "base/guarded.h"
 #include "base/json.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/run-mounts.h"
 
 typedef struct Guarded {
@@ -202,7 +203,49 @@ static int apply_rules(const GuardCheck *check, Rule *const *rules, bool is_dril
         return 0;
 }
 
+/* Whether all services of the group allow a machine of that name. -ENOMEM. */
+static int is_allowed_by_all(const Version *version, const StringList *group, const char *machine) {
+        for (size_t i = 0; i < group->length; i++) {
+                _cleanup_unit_requirements_ UnitRequirements asks = {0};
+
+                if (unit_text_requirements(slice_from(version_service(version, group->items[i])->unit), &asks) < 0)
+                        return -ENOMEM;
+                if (asks.machine_names.length > 0 && !string_list_contains(&asks.machine_names, machine))
+                        return 0;
+        }
+        return 1;
+}
+
+/* A draft has no units yet, so this waits for its plan. Only fleet can judge a choice by metadata. */
+static int check_two_machines(const Version *version, const Service *service, Error *error) {
+        _cleanup_unit_requirements_ UnitRequirements asks = {0};
+        _cleanup_string_list_ StringList group = {0};
+        int allowed = 0;
+
+        if (unit_text_requirements(slice_from(service->unit), &asks) < 0 ||
+            version_group_of(version, service->name, &group) < 0)
+                return error_set(error, -ENOMEM, "out of memory");
+        for (size_t i = 0; i < asks.machine_names.length; i++) {
+                const int r = is_allowed_by_all(version, &group, asks.machine_names.items[i]);
+
+                if (r < 0)
+                        return error_set(error, r, "out of memory");
+                allowed += r;
+        }
+        if (asks.machine_names.length == 0 || allowed >= 2)
+                return 0;
+        return error_set(error, -EINVAL,
+                         "%s cannot have a mirror: \"machines\" leaves its group no second machine to go on with. Name "
+                         "another one there, or deploy with \"--mirror never\"",
+                         service->name);
+}
+
 static int check_mirrored(const GuardCheck *check, const Service *service, Error *error) {
+        const bool has_copies = *copies_of_group(check->options, check->version, service->name, COPY_KEY_EVERY);
+
+        if (!check->project && *copies_of_group(check->options, check->version, service->name, COPY_KEY_MIRROR) &&
+            check_two_machines(check->version, service, error) < 0)
+                return -EINVAL;
         if (!*copies_value(check->options, check->version, service, COPY_KEY_MIRROR))
                 return 0;
         for (size_t i = 0; i < service->volumes.length; i++)
@@ -214,7 +257,12 @@ static int check_mirrored(const GuardCheck *check, const Service *service, Error
         if (!*copies_value(check->options, check->version, service, COPY_KEY_RECOVER))
                 return error_set(error, -EINVAL,
                                  "%s cannot have a mirror without a time after which the other machine takes over. Add "
-                                 "\"--recover-after 20s --copy-every 1h\", or deploy with \"--mirror never\"",
+                                 "\"--recover-after 20s%s\", or deploy with \"--mirror never\"",
+                                 service->name, has_copies ? "" : " --copy-every 1h");
+        if (!has_copies)
+                return error_set(error, -EINVAL,
+                                 "%s cannot have a mirror without copies, since a mirror also repeats each mistake. "
+                                 "Add \"--copy-every 1h\", or deploy with \"--mirror never\"",
                                  service->name);
         return 0;
 }

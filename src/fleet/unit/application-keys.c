@@ -170,7 +170,7 @@ int unit_mirror_size_parse(const char *text, uint64_t *ret, Error *error) {
         uint64_t size;
 
         if (size_parse(slice_from(text), &size) < 0 || size < UNIT_MIRROR_MIN || size > UNIT_MIRROR_MAX)
-                return error_set(error, -EINVAL, "expected a size from 512M to 4T, such as 20G");
+                return error_set(error, -EINVAL, "expected a size from 512M to 4T with its unit, such as 20G");
         *ret = (size + step - 1) / step * step;
         return 0;
 }

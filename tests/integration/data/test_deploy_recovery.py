@@ -128,6 +128,31 @@ def test_print_shows_the_mirror_or_what_it_cannot_cover(tmp_path: Path) -> None:
     assert "/srv/rows is an absolute path" in printed(tmp_path, file, *GUARDED).stderr
 
 
+def test_a_mirror_names_what_it_lacks_and_the_settings_that_it_overrules(tmp_path: Path) -> None:
+    def said(db: dict, web: dict, *options: str) -> str:
+        services = {name: {"image": "x", "volumes": ["rows:/rows"], "x-faering": own} for name, own in (("db", db), ("web", web))}
+        return " ".join(printed(tmp_path, {"services": services, "volumes": {"rows": {}}}, *options).stderr.split())
+
+    assert 'Add "--recover-after 20s", or' in said({"mirror": "1G"}, {}, "--copy-every", "1h")
+    assert "cannot have a mirror without copies" in said({"mirror": "1G"}, {}, "--recover-after", "20s")
+    assert "mirror" not in said({"mirror": "1G"}, {"mirror": "1024M"}, *GUARDED)
+    for smaller in ("never", "512M"):
+        assert "web gets the mirror of 1G" in said({"mirror": "1G"}, {"mirror": smaller}, *GUARDED)
+
+
+@needs_root
+def test_a_mirror_needs_two_machines_for_its_whole_group(three: Machines) -> None:
+    def is_refused(first: list[str], second: list[str]) -> bool:
+        app.services["db"]["x-faering"] = {"machines": first}
+        app.services["reader"] = service(volumes=["rows:/rows:ro"], **{"x-faering": {"machines": second}})
+        return "no second machine" in " ".join(app.try_deploy(*GUARDED, "--mirror", "1G", "--dry-run").stderr.split())
+
+    with shop(three, "pinned") as app:
+        app.deploy()
+        assert is_refused(["m1"], ["m1", "m2"]) and is_refused(["m1", "m2"], ["m2", "m3"])
+        assert not is_refused(["m1", "m2", "m3"], ["m2", "m3"])
+
+
 @needs_root
 def test_a_mirror_is_refused_without_its_program_before_anything_changes(three: Machines) -> None:
     with shop(three, "unmirrored") as app:
