@@ -63,16 +63,22 @@ void fleet_write_lone_mirrors(JsonWriter *json, const Registry *registry, const 
 
 void fleet_write_offer(JsonWriter *json, const Registry *registry, const char *machine, const char *volumes_dir) {
         const RegistryMachine *self = registry_machine(registry, machine);
-        PairOffer offer;
+        PairSurvey survey = {0};
+        PairOffer *offer = &survey.offer;
 
-        if (!self || pair_offer_find(volumes_dir, &offer) < 0)
+        if (!self || pair_survey_find(volumes_dir, &survey) < 0)
                 return;
-        if (!*offer.problem && self->record.only_votes)
-                TEXT_COPY(offer.problem, "it only votes");
-        if (!*offer.problem && !string_list_contains(&registry_roles(registry)->trusted, machine))
-                TEXT_COPY(offer.problem, "it is a worker, and not a voter");
+        if (!*offer->problem && self->record.only_votes)
+                TEXT_COPY(offer->problem, "it only votes");
+        if (!*offer->problem && !string_list_contains(&registry_roles(registry)->trusted, machine))
+                TEXT_COPY(offer->problem, "it is a worker, and not a voter");
         json_field_object(json, "mirror");
-        json_field_string(json, "problem", offer.problem);
-        json_field_u64(json, "room", offer.room);
+        json_field_string(json, "problem", offer->problem);
+        json_field_u64(json, "room", offer->room);
+        json_field_string(json, "folder", survey.folder.text);
+        if (survey.n_aside > 0) {
+                json_field_string(json, "aside", survey.aside.text);
+                json_field_u64(json, "asideCount", survey.n_aside);
+        }
         json_end_object(json);
 }

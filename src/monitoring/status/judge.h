@@ -57,6 +57,7 @@ void judge_recovery(Judge *judge, const json_t *volume, const char *group, bool 
 
 /* Likewise about its mirror. `spoken` notes the mirrors that have been judged. */
 void judge_mirror(Judge *judge, const json_t *volume, const char *group, json_t *spoken);
+void judge_mirrors_aside(Judge *judge);
 /* Whether the volume is not ready, and belongs to a preview that has expired or is being removed. */
 bool judge_has_ended(const Judge *judge, const json_t *volume);
 /* What comes next for such a volume, or for one whose home is away and that has a copy. A heap string; NULL without memory. */

@@ -80,11 +80,28 @@ void judge_mirror(Judge *judge, const json_t *volume, const char *group, json_t 
                 add_problem(judge, volume,
                             str_printf("The mirror of %s has all writes on %s, but %s.", group,
                                        json_text(mirror, "partner"), why),
-                            strdup("After a deploy that lasts a moment. If it lasts longer, remove that cause."));
+                            strdup("This is normal for a moment after a deploy. Otherwise remove that cause."));
         else
                 judge_add_note(judge,
                                "The data of %s is mirrored on %s and %s, so losing either costs no synced write.",
                                group, machine_names_label(&judge->names, json_text(mirror, "home")).text,
                                machine_names_label(&judge->names, json_text(mirror, "partner")).text);
         judge_room(judge, volume, group, mirror);
+}
+
+void judge_mirrors_aside(Judge *judge) {
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (judge->machines, i, machine) {
+                const json_t *usage = json_object_get(json_object_get(judge->facts, "usage"), json_text(machine, "id"));
+                const json_t *offer = json_object_get(usage, "mirror");
+
+                if (*json_text(offer, "aside"))
+                        judge_add_note(judge,
+                                       "%s keeps a half of a mirror that was given up, in %s%s. It may have writes "
+                                       "that were lost. Delete that folder when you no longer need them.",
+                                       json_text(machine, "name"), json_text(offer, "aside"),
+                                       json_amount(offer, "asideCount") > 1 ? ", and more beside it" : "");
+        }
 }

@@ -348,6 +348,7 @@ static void judge_all(Judge *judge) {
         if (is_restored) /* its advice brings back the data and images that the next problems miss */
                 judge_offsite(judge);
         judge_data(judge);
+        judge_mirrors_aside(judge);
         judge_writers(judge);
         judge_drills(judge);
         judge_images(judge);

@@ -496,6 +496,15 @@ static void test_a_mirror_promises_no_loss_only_while_that_is_true(void **state)
         expect_mirror(facts, "mirror(db)", "", cost);
 }
 
+static void test_a_half_of_a_mirror_that_was_given_up_is_named(_unused_ void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        set(part(facts, "usage", ids[1]), "mirror", json_pack("{s:s, s:i}", "aside", "/v/db+aside-1", "asideCount", 1));
+        report = expect(facts, "");
+        assert_non_null(strstr(json_item(json_object_get(report, "notes"), 0),
+                               "m2 keeps a half of a mirror that was given up, in /v/db+aside-1. "));
+}
+
 /* The home of "db" is away, its unit waits, and the cluster saves off-site. */
 static json_t *lose_home(json_t *facts, const char *copy_state) {
         json_t *volume = add_volume(facts, copy_state);
@@ -819,6 +828,7 @@ int main(void) {
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
                 cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),
                 cmocka_unit_test(test_a_mirror_promises_no_loss_only_while_that_is_true),
+                cmocka_unit_test(test_a_half_of_a_mirror_that_was_given_up_is_named),
                 cmocka_unit_test(test_the_data_of_an_ended_preview_is_not_worth_a_recovery),
                 cmocka_unit_test(test_the_repository_is_advised_unless_it_is_known_to_lack_the_volume),
                 cmocka_unit_test(test_a_transfer_is_a_problem_only_while_it_is_stuck),

@@ -228,7 +228,7 @@ static int delete_files(const PairSite *site, Error *error) {
 
 static int set_files_aside(const PairSite *site, uint64_t since, Error *error) {
         const PairPath folder = pair_disk_path(site, "");
-        const PairPath aside = pair_path("%s+aside-%" PRIu64, folder.text, since);
+        const PairPath aside = pair_path("%s" PAIR_ASIDE_INFIX "%" PRIu64, folder.text, since);
 
         if (renameat2(AT_FDCWD, folder.text, AT_FDCWD, aside.text, RENAME_NOREPLACE) < 0)
                 return error_set_errno(error, -errno, "cannot rename %s", folder.text);

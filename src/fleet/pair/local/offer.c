@@ -11,9 +11,9 @@
 
 #include "base/text.h"
 #include "fleet/disk/bounded-call.h"
-#include "fleet/pair/local/site.h"
 #include "os/disk-reserve.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/run-program.h"
 
 enum { KERNEL_MAJOR = 6, KERNEL_MINOR = 12, KERNEL_PATCH = 77, NEXT_KERNEL_MAJOR = 7 };
@@ -99,15 +99,31 @@ static int check_disk(const char *folder, Error *why) {
         return 0;
 }
 
+static void find_files_aside(const char *folder, PairSurvey *survey) {
+        _cleanup_string_list_ StringList names = {0};
+
+        (void)folder_list(folder, "", &names, NULL); /* the offer names a disk that has failed */
+        for (size_t i = 0; i < names.length; i++) {
+                if (!strstr(names.items[i], PAIR_ASIDE_INFIX))
+                        continue;
+                if (survey->n_aside == 0)
+                        survey->aside = pair_path("%s/%s", folder, names.items[i]);
+                survey->n_aside++;
+        }
+}
+
 /* The folder is made with the first mirror. */
-static void make_offer(const char *volumes_dir, void *result) {
-        PairOffer *offer = result;
+static void make_survey(const char *volumes_dir, void *result) {
+        PairSurvey *survey = result;
+        PairOffer *offer = &survey->offer;
         Error why = ERROR_NONE;
         PairPath folder = pair_path("%s/" PAIR_FILES_FOLDER, volumes_dir);
         uint64_t room;
 
+        find_files_aside(folder.text, survey);
         while (access(folder.text, F_OK) < 0 && strrchr(folder.text, '/') > folder.text)
                 *strrchr(folder.text, '/') = '\0';
+        survey->folder = folder;
         if (check_kernel(&why) < 0 || check_programs(&why) < 0 || check_disk(folder.text, &why) < 0) {
                 TEXT_COPY(offer->problem, why.text);
                 return;
@@ -116,6 +132,16 @@ static void make_offer(const char *volumes_dir, void *result) {
         offer->room = room - min_of(room, PAIR_META_SIZE);
 }
 
+int pair_survey_find(const char *volumes_dir, PairSurvey *ret) {
+        return bounded_call(make_survey, volumes_dir, ret, sizeof(*ret)) < 0 ? -EAGAIN : 0;
+}
+
 int pair_offer_find(const char *volumes_dir, PairOffer *ret) {
-        return bounded_call(make_offer, volumes_dir, ret, sizeof(*ret)) < 0 ? -EAGAIN : 0;
+        PairSurvey survey = {0};
+        const int r = pair_survey_find(volumes_dir, &survey);
+
+        if (r < 0)
+                return r;
+        *ret = survey.offer;
+        return 0;
 }
