@@ -187,7 +187,7 @@ static json_t *draft_transfer(Registry *registry, const Transfer *transfer, Even
         if (transfer->kind == TRANSFER_UNMIRROR)
                 event->action = "unmirrored";
         if (transfer_changes_mirroring(transfer))
-                event->reason = transfer->kind == TRANSFER_MIRROR ? "its units have Mirror="
+                event->reason = transfer->kind == TRANSFER_MIRROR ? "its units ask for a mirror"
                                                                   : "its units no longer ask for that mirror";
         if (transfer_changes_mirroring(transfer))
                 return recorder_draft(registry, EVENT_CLASS_CHANGES, event, "was %s on %s", participles[transfer->kind],

@@ -159,6 +159,7 @@ static PairStep take_over(const PairCase *pair) {
         next.generation = pair_next_generation(pair->record);
         step = swap(pair_record_alone(&next, &pair->device), PAIR_JOB_PROMOTE, "this machine takes over");
         step.takes_over = true;
+        step.was_handed_over = pair->record->handover != PAIR_HANDOVER_NONE;
         return step;
 }
 

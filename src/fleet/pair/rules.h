@@ -36,6 +36,7 @@ typedef struct PairStep {
         PairJob job;
         const char *news; /* for the log; NULL: the step is not worth a line */
         bool takes_over;
+        bool was_handed_over; /* only for the takeover's event */
 } PairStep;
 
 PairStep pair_decide(const PairCase *pair);

@@ -25,6 +25,7 @@ typedef struct Pair {
         char *name;
         PairDevice device; /* at the last look */
         uint64_t idle_at;  /* the index of the record with which this machine was found to have nothing to do */
+        PairState seen;    /* of the record at the last look. It begins as PAIR_FILLING */
         Usec frozen_since; /* 0: it was not frozen then */
         Activity activity;
         PairStep step; /* that is under way. Its record has no volumes */

@@ -92,25 +92,51 @@ static bool start_job(Pair *pair, const PairRecord *record, PairJob job, PairJob
         return false;
 }
 
-static void record_takeover(const Pair *pair, const PairRecord *record) {
+/* Each volume gets the event. The sentence follows its name. */
+static void record_event(const Pair *pair, const PairRecord *record, Event event, const char *sentence) {
         Registry *registry = pair->pairing->registry;
         const Picture *picture = cluster_picture(pair->pairing->config.cluster);
 
         for (size_t i = 0; picture && i < record->volumes.length; i++) {
                 const char *volume = record->volumes.items[i].name;
                 const ApplicationName application = recorder_application_of_volume(registry, picture, volume);
-                const Event event = {.type = "volume",
-                                     .subject = volume,
-                                     .action = "taken-over",
-                                     .reason = "its home was lost, or has handed it over",
-                                     .machine = record->home.machine,
-                                     .other = record->partner.machine,
-                                     .application = application.text};
 
-                recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_CHANGES, &event,
-                                                         "was taken over by %s from %s, with all its writes",
-                                                         record->home.machine, record->partner.machine));
+                event.type = "volume";
+                event.subject = volume;
+                event.machine = record->home.machine;
+                event.other = record->partner.machine;
+                event.application = application.text;
+                recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_CHANGES, &event, "%s", sentence));
         }
+}
+
+static void record_takeover(Pair *pair, const PairRecord *record) {
+        _cleanup_free_ char *sentence = str_printf("was taken over by %s from %s, with all its writes",
+                                                   record->home.machine, record->partner.machine);
+        const char *reason = pair->step.was_handed_over ? "its home has handed it over" : "its home was lost";
+
+        pair->seen = PAIR_ALONE; /* this event says enough */
+        if (sentence)
+                record_event(pair, record, (Event){.action = "taken-over", .reason = reason}, sentence);
+}
+
+/* Who must choose between the partner's data and a copy needs to know since when the partner lacks writes. */
+static void record_pairing(Pair *pair, const PairRecord *record) {
+        const PairState before = pair->seen;
+        _cleanup_free_ char *sentence = NULL;
+
+        pair->seen = record->state;
+        if (!str_equals(record->home.machine, pair->pairing->config.machine) || before == PAIR_FILLING ||
+            before == record->state || record->state == PAIR_FILLING || record->state > PAIR_PAIRED)
+                return;
+        if (record->state == PAIR_ALONE)
+                sentence = str_printf("is alone on %s, so %s lacks its later writes", record->home.machine,
+                                      record->partner.machine);
+        else
+                sentence = str_printf("is on %s and on %s again", record->home.machine, record->partner.machine);
+        if (sentence)
+                record_event(pair, record, (Event){.action = record->state == PAIR_ALONE ? "alone" : "paired"},
+                             sentence);
 }
 
 static void begin_work(Pair *pair, const PairRecord *record) {
@@ -144,7 +170,8 @@ static void on_swapped(void *userdata, const StoreReply *reply) {
 static bool take_step(Pair *pair, const RegistryPair *known, const PairStep *step) {
         if (!is_due(pair, step->job) || (step->swaps && pair->pairing->now < pair->swaps_from))
                 return false;
-        pair->step = (PairStep){.job = step->job, .news = step->news, .takes_over = step->takes_over};
+        pair->step = *step;
+        pair->step.next = (PairRecord){0};
         if (!step->swaps)
                 begin_work(pair, &known->record);
         else if (registry_swap_pair(pair->pairing->registry, known, &step->next, on_swapped, pair) >= 0)
@@ -311,6 +338,8 @@ static void tend_pair(Pairing *pairing, const RegistryPair *known) {
                 pairing->next = min_of(pairing->next, pairing->now + LOOK_EVERY);
         if (!has_looked)
                 return;
+        if (pair->activity != ACTIVITY_SWAPPING && registry_has_reached(pairing->registry, pair->written))
+                record_pairing(pair, &known->record);
         facts = gather_facts(pair, &known->record);
         pairing_tell_report(pair, &facts);
         if (pair->is_aborting)
