@@ -93,6 +93,16 @@ def test_a_mirror_that_is_alone_is_a_problem(cluster: MirrorCluster):
     finally:
         partner.sh(MEND_LINK)
     cluster.check_all()
+    said = cluster.sh("faering events shop_files")
+    assert said.rindex(f"is alone on {home.name}, so {partner.name} lacks") < said.rindex(f"is on {home.name} and on {partner.name} again")
+
+
+def test_two_applications_share_a_volume_only_if_both_ask_for_the_mirror(cluster: MirrorCluster):
+    reader = {"image": SHOP["services"]["db"]["image"], "command": "sleep 1d", "volumes": ["files:/files:ro"]}
+    put(cluster.folder / "other/compose.yaml", json.dumps({"services": {"reader": reader}, "volumes": {"files": {"external": True, "name": "shop_files"}}}))
+    plan = "cd other; faering deploy --dry-run --copy-every 1h --recover-after 20s"
+    assert "asks for a mirror" in cluster.refusal(plan)
+    assert "gets a mirror" not in cluster.sh(f"{plan} --mirror 512M 2>&1")
 
 
 def test_a_mirror_that_is_nearly_full_grows_and_does_not_shrink(cluster: MirrorCluster):
@@ -112,6 +122,7 @@ def test_a_move_loses_no_write(cluster: MirrorCluster, role: str):
     print(cluster.sh(f"faering volume move --yes shop_files {target.name} 2>&1"))
     assert cluster.member("home") is target
     cluster.check_all()
+    assert "its home has handed it over" in cluster.sh("faering events shop_files")
     cluster.clock.wait_until("the former partner has nothing", lambda: not cluster.third.sh(f"ls {FILES} {VOLUMES} | grep shop_ || true"))
 
 
@@ -178,7 +189,7 @@ def test_a_person_chooses_the_survivor_of_a_blackout(cluster: MirrorCluster):
     cluster.switch_on(home)
     cluster.check_all()
     rows = home.sh(f"mkdir -p /mnt/old; mount -o loop,nouuid {FILES}/*+aside-*/data /mnt/old; ls /mnt/old/volumes/shop_files/; umount /mnt/old")
-    assert rows.split()
+    assert rows.split() and f"{home.name} keeps a half of a mirror that was given up, in {FILES}/{cluster.name}+aside-" in cluster.status()
     home.sh(f"rm -r {FILES}/*+aside-*")
 
 
@@ -274,6 +285,14 @@ def test_abandoned_volumes_start_empty_in_a_new_mirror(cluster: MirrorCluster):
     cluster.clock.wait_until("the old home keeps its data", lambda: home.ssh(f"test -e {FILES}/{name}+aside-*/data").returncode == 0)
     for guest in cluster.guests:
         guest.sh(f"rm -rf {FILES}/*+aside-*")
+
+
+def test_a_plan_knows_the_mirror_of_a_removed_application(cluster: MirrorCluster):
+    cluster.stop_clients()
+    cluster.sh("faering app remove shop --yes")
+    assert "leaves its mirror" in cluster.sh("cd shop; faering deploy --dry-run 2>&1")
+    assert "gets a mirror" not in cluster.deploy_shop("--mirror 640M")
+    cluster.check_rows()
 
 
 @pytest.mark.parametrize("has_plain_data", [False, True])

@@ -225,7 +225,7 @@ void app_describe_recovery(const App *app, const AppPlan *plan);
 
 /* Refuses a mirror for which no two machines are fit, or whose size cannot work. */
 int app_check_mirrors(App *app, const AppPlan *plan);
-void app_describe_mirrors(const App *app, const Version *version);
+void app_describe_mirrors(const App *app, const AppPlan *plan);
 
 /* Whether a service asks for one before or after the change to that version. */
 bool app_has_mirrors(const App *app, const Version *version);

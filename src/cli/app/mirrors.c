@@ -13,6 +13,7 @@
 #include "client/fleet/machines.h"
 #include "client/fleet/names.h"
 #include "client/fleet/volumes.h"
+#include "fleet/pair/local/site.h"
 #include "os/disk-reserve.h"
 
 #define LOOK_EVERY USEC_PER_SEC
@@ -56,6 +57,15 @@ typedef struct MirrorWish {
         const json_t *mirror; /* that it has; NULL: none */
 } MirrorWish;
 
+/* It has no users after "app remove". */
+static bool is_of_group(const App *app, const AppPlan *plan, const json_t *volume, const StringList *group) {
+        for (size_t i = 0; i < group->length; i++)
+                if (string_list_contains(&version_service(plan->version, group->items[i])->volumes,
+                                         json_text(volume, "name")))
+                        return true;
+        return string_list_contains(group, service_of(app, volume).text);
+}
+
 static MirrorWish find_wish(const App *app, const AppPlan *plan, const char *service, const StringList *group) {
         MirrorWish wish = {.service = service, .size = wanted_size(app, plan->version, service), .home = ""};
         json_auto_t *sizes = json_object();
@@ -67,12 +77,8 @@ static MirrorWish find_wish(const App *app, const AppPlan *plan, const char *ser
                         wish.home = app->planned.values.items[k];
         json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume) {
                 const json_t *mirror = json_object_get(volume, "mirror");
-                bool is_of_group = string_list_contains(group, service_of(app, volume).text);
 
-                for (size_t k = 0; k < group->length; k++) /* it has no users after "app remove" */
-                        is_of_group |= string_list_contains(&version_service(plan->version, group->items[k])->volumes,
-                                                            json_text(volume, "name"));
-                if (!is_of_group || !json_flag(volume, "present"))
+                if (!is_of_group(app, plan, volume, group) || !json_flag(volume, "present"))
                         continue;
                 wish.home = json_text(volume, "machine");
                 if (*json_text(mirror, "name"))
@@ -92,11 +98,12 @@ static bool take_room(json_t *usages, const char *machine, uint64_t bytes, Buffe
                 return json_object_set_new(offer, "room", json_integer((json_int_t)(room - bytes))) == 0;
         (void)buffer_printf(why, "%s%s ", buffer_length(why) > 0 ? "; " : "", fleet_machine_label(machine).text);
         if (!offer)
-                (void)buffer_append_string(why, "does not answer, or runs an older release");
+                (void)buffer_append_string(why, "is away, does not answer, or runs an older release");
         else if (*json_text(offer, "problem"))
                 (void)buffer_printf(why, "cannot have one: %s", json_text(offer, "problem"));
         else
-                (void)buffer_printf(why, "has room for only %s", copies_size(room).text);
+                (void)buffer_printf(why, "has room for only %s in %s", copies_size(room).text,
+                                    json_text(offer, "folder"));
         return false;
 }
 
@@ -166,6 +173,9 @@ static int check_machines(App *app, Survey *survey, const MirrorWish *wish) {
                         fleet_ask_machines(app->fleet, "usage", json_object_get(survey->overview.json, "machines"));
         if (find_room(survey->usages, json_object_get(survey->overview.json, "machines"), wish, &why))
                 return 0;
+        if (wish->mirror)
+                return ui_fail(app->ui, "the mirror of %s cannot grow to %s: %s. Nothing was changed", wish->service,
+                               copies_size(wish->size).text, text_of(&why));
         return ui_fail(app->ui, "%s cannot get a mirror of %s: %s. Nothing was changed", wish->service,
                        copies_size(wish->size).text, text_of(&why));
 }
@@ -196,8 +206,9 @@ static void describe_price(const App *app, const Version *version, const char *s
         const char *time = copies_of_group(&app->state.head.options, version, service, COPY_KEY_RECOVER);
 
         app_note(app, price, "The data of %s gets a mirror. That is experimental, and has a price:", service);
-        app_note(app, price, "  It takes %s on each of two machines, and the data cannot grow beyond that.",
-                 copies_size(size).text);
+        app_note(app, price,
+                 "  The data cannot grow beyond %s. That room is taken on each of two machines, and %s more.",
+                 copies_size(size).text, copies_size(PAIR_META_SIZE).text);
         app_note(app, price, "  Each commit waits for the other machine's disk, and for the way there and back.");
         app_note(app, price,
                  "  Only writes that the service has synced are safe. After %s, the other machine goes on with all of "
@@ -206,26 +217,40 @@ static void describe_price(const App *app, const Version *version, const char *s
         app_note(app, price, "  The services stop once more when the data goes into the mirror.");
 }
 
-void app_describe_mirrors(const App *app, const Version *version) {
+/* The mirror itself counts, too: it outlasts "app remove", and keeps its size when a deploy that has enlarged it fails. */
+static uint64_t present_size(const App *app, const AppPlan *plan, const StringList *group) {
+        const json_t *volume;
+        uint64_t size = 0;
+        size_t i;
+
+        for (i = 0; i < group->length; i++)
+                size = max_of(size, earlier_size(app, group->items[i]));
+        json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume)
+                if (fleet_volume_is_mirrored(volume) && is_of_group(app, plan, volume, group))
+                        size = max_of(size, json_amount(json_object_get(volume, "mirror"), "reservedBytes"));
+        return size;
+}
+
+void app_describe_mirrors(const App *app, const AppPlan *plan) {
+        const Version *version = plan->version;
         _cleanup_string_list_ StringList seen = {0};
 
         version_foreach (version, service) {
-                const uint64_t size = wanted_size(app, version, service->name),
-                               before = earlier_size(app, service->name);
+                const uint64_t size = wanted_size(app, version, service->name);
                 _cleanup_string_list_ StringList group = {0};
-                uint64_t had = before;
+                uint64_t had;
 
                 if (service->volumes.length == 0 || string_list_contains(&seen, service->name))
                         continue;
                 (void)version_group_of(version, service->name, &group); /* at worst a note is repeated */
                 (void)string_list_add_all(&seen, &group);
-                for (size_t i = 0; i < group.length; i++)
-                        had = max_of(had, earlier_size(app, group.items[i]));
+                had = present_size(app, plan, &group);
                 if (size > 0 && had == 0)
                         describe_price(app, version, service->name, size);
                 else if (size > had)
                         app_note(app, NOTE(.kind = NOTE_RISK),
-                                 "The mirror of %s grows to %s on each of its two machines. It cannot shrink again.",
+                                 "The mirror of %s grows to %s on each of its two machines. It cannot shrink again, "
+                                 "not even if this deploy fails.",
                                  service->name, copies_size(size).text);
                 else if (size == 0 && had > 0)
                         app_note(app, NOTE(.kind = NOTE_LOSS),

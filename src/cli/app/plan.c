@@ -543,7 +543,7 @@ static void print_remarks(App *app, const AppPlan *plan) {
         app_warn_of_unpublished_hosts(app, version);
         app_describe_copies(app, version);
         app_describe_recovery(app, plan);
-        app_describe_mirrors(app, plan->version);
+        app_describe_mirrors(app, plan);
         for (size_t i = 0; i < plan->sharing.after.length; i++) {
                 const char *remark = plan->sharing.after.items[i];
                 const bool is_known = string_list_contains(&plan->sharing.before, remark);

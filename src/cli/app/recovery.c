@@ -33,9 +33,26 @@ int app_check_fences(App *app, const AppPlan *plan) {
                         &error);
 }
 
+/* A service may give up a mirror that it has had, and the volume then stays in it for the other unit. */
+static int check_same_mirror(App *app, const AppPlan *plan, const Service *service, const json_t *volume,
+                             json_t *other) {
+        const bool wants = *copies_value(&app->state.head.options, plan->version, service, COPY_KEY_MIRROR);
+        const Service *old = version_service(app->state.current, service->name);
+        const char *name = json_text(volume, "name"), *unit = json_text(other, "name");
+
+        if (wants == fleet_unit_has_key(other, "Mirror") ||
+            (fleet_volume_is_mirrored(volume) && old && string_list_contains(&old->volumes, name)))
+                return 0;
+        return ui_fail(app->ui,
+                       "%s shares the volume %s with %s, and only %s asks for a mirror. Nothing was changed: give each "
+                       "its own volume, or deploy with \"--mirror %s\"",
+                       service->name, name, unit, wants ? service->name : unit, wants ? "never" : "SIZE");
+}
+
 /* All units that use a volume must be behind the fence, or none. */
-static int check_users(App *app, const Service *service, bool is_guarded, const json_t *volume) {
+static int check_users(App *app, const AppPlan *plan, const Service *service, const json_t *volume) {
         const json_t *users = json_object_get(volume, "users");
+        const bool is_guarded = *time_of(app, plan->version, service);
 
         for (size_t i = 0; i < json_array_size(users); i++) {
                 const char *unit = json_item(users, i);
@@ -55,6 +72,8 @@ static int check_users(App *app, const Service *service, bool is_guarded, const 
                                 "volume, or deploy with \"--recover-after %s\"",
                                 service->name, json_text(volume, "name"), unit, is_guarded ? service->name : unit,
                                 is_guarded ? "never" : "TIME");
+                if (other && check_same_mirror(app, plan, service, volume, other) != 0)
+                        return CLI_FAILED;
         }
         return 0;
 }
@@ -77,7 +96,7 @@ static int check_volume(App *app, const AppPlan *plan, const Service *service, c
         json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume)
                 if ((volume_contains(name, json_text(volume, "name")) ||
                      volume_contains(json_text(volume, "name"), name)) &&
-                    check_users(app, service, is_guarded, volume) != 0)
+                    check_users(app, plan, service, volume) != 0)
                         return CLI_FAILED;
         return 0;
 }
