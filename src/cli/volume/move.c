@@ -125,6 +125,11 @@ int volume_verb_cancel(void *group, VerbCall *call) {
         code = volume_command_find_data(group, &command);
         if (code != 0)
                 return code;
+        if (!fleet_transfer_of(command.volume, NULL) &&
+            str_equals(json_text(json_object_get(command.volume, "mirror"), "state"), "preparing"))
+                return ui_fail(fleet_ui(group),
+                               "volume %s is getting a mirror. To end that, deploy with \"--mirror never\"",
+                               json_text(command.volume, "name"));
         if (!fleet_transfer_of(command.volume, NULL))
                 printf("Nothing is under way for volume %s\n", json_text(command.volume, "name"));
         /* The last first, or else it would begin when the one before it ends. */

@@ -94,6 +94,10 @@ int volume_verb_adopt(void *group, VerbCall *call) {
                 printf("Volume %s is already on %s\n", name, call->arguments.items[1]);
                 return CLI_OK;
         }
+        if (str_equals(json_text(json_object_get(order.volume, "mirror"), "partner"), ids.items[0]) &&
+            fleet_volume_is_mirrored(order.volume) && str_equals(json_text(order.volume, "state"), "ready"))
+                return ui_fail(fleet_ui(group),
+                               "volume %s is mirrored, and works. \"faering volume move\" changes its home", name);
         is_empty = json_has_text(json_object_get(order.volume, "emptyOn"), ids.items[0]);
         (void)buffer_printf(&facts,
                             is_empty ? "%s has none of the files of volume %s, so the volume will be empty."
@@ -111,7 +115,8 @@ int volume_verb_adopt(void *group, VerbCall *call) {
                 (void)buffer_printf(&facts, "\n" FLEET_OFFSITE_FIRST, name);
         if (fleet_volume_is_mirrored(order.volume))
                 (void)buffer_append_string(&facts, "\nThat holds for all volumes of its mirror. Writes that only the "
-                                                   "mirror's other machine has are lost.");
+                                                   "mirror's other machine has are lost. \"faering events\" shows "
+                                                   "whether the mirror was alone, and since when.");
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
         if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);
