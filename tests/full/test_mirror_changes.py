@@ -109,6 +109,7 @@ def test_a_mirror_that_is_nearly_full_grows_and_does_not_shrink(cluster: MirrorC
     home = cluster.member("home")
     home.sh(f"fallocate -l $(($(df -m --output=avail {SHOWN} | tail -n 1) - 30))M {SHOWN}/large")
     cluster.await_status("is nearly full")
+    assert re.search(r"mirror on m\d, 4\d\dM of 512M used", cluster.sh("faering volume list"))
     print(cluster.deploy_shop("--mirror 768M"))
     assert int(home.sh(f"df -m --output=avail {SHOWN} | tail -n 1")) > 250
     home.sh(f"rm {SHOWN}/large")

@@ -60,6 +60,9 @@ static void write_copy(const Cell *cell) {
                                     fleet_machine_label(json_text(mirror, "partner")).text);
         else if (mirror)
                 (void)buffer_printf(cell->text, "; mirror %s", json_text(mirror, "state"));
+        if (json_amount(mirror, "usedBytes") > 0)
+                (void)buffer_printf(cell->text, ", %s of %s used", copies_size(json_amount(mirror, "usedBytes")).text,
+                                    copies_size(json_amount(mirror, "bytes")).text);
 }
 
 static void write_home(const Cell *cell) {
