@@ -19,3 +19,6 @@
 
 /* Beside _data: the volume's files are in a mirror, which fleet mounts there. While it is not mounted, no container may start. */
 #define VOLUME_MIRROR_FILE "mirror"
+
+/* A mirror's metadata has room for the bitmap of the largest size, so it never has to grow. */
+#define VOLUME_MIRROR_METADATA_SIZE ((uint64_t)130 << 20)

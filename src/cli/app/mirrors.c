@@ -7,13 +7,13 @@
 #include "app/model/units.h"
 #include "base/duration.h"
 #include "base/text.h"
+#include "base/volume-files.h"
 #include "cli/app/change.h"
 #include "cli/volume/volume.h"
 #include "client/fleet/copies.h"
 #include "client/fleet/machines.h"
 #include "client/fleet/names.h"
 #include "client/fleet/volumes.h"
-#include "fleet/pair/local/site.h"
 #include "os/disk-reserve.h"
 
 #define LOOK_EVERY USEC_PER_SEC
@@ -208,7 +208,7 @@ static void describe_price(const App *app, const Version *version, const char *s
         app_note(app, price, "The data of %s gets a mirror. That is experimental, and has a price:", service);
         app_note(app, price,
                  "  The data cannot grow beyond %s. That room is taken on each of two machines, and %s more.",
-                 copies_size(size).text, copies_size(PAIR_META_SIZE).text);
+                 copies_size(size).text, copies_size(VOLUME_MIRROR_METADATA_SIZE).text);
         app_note(app, price, "  Each commit waits for the other machine's disk, and for the way there and back.");
         app_note(app, price,
                  "  Only writes that the service has synced are safe. After %s, the other machine goes on with all of "

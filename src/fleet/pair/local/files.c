@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "base/random.h"
+#include "base/volume-files.h"
 #include "fleet/pair/local/acts.h"
 #include "os/disk-reserve.h"
 #include "os/file.h"
@@ -104,7 +105,7 @@ static int fill_folder(const PairSite *site, const char *folder, bool is_first, 
         r = allocate(data, site->record.size, error);
         if (r < 0)
                 return r;
-        r = allocate(meta, PAIR_META_SIZE, error);
+        r = allocate(meta, VOLUME_MIRROR_METADATA_SIZE, error);
         if (r < 0)
                 return r;
         r = run_drbdmeta(site, meta, "create-md", NULL, NULL, error);

@@ -10,6 +10,7 @@
 #include <sys/vfs.h>
 
 #include "base/text.h"
+#include "base/volume-files.h"
 #include "fleet/disk/bounded-call.h"
 #include "os/disk-reserve.h"
 #include "os/file.h"
@@ -129,7 +130,7 @@ static void make_survey(const char *volumes_dir, void *result) {
                 return;
         }
         room = disk_room_beyond(folder.text, DISK_MARGIN_RESERVE);
-        offer->room = room - min_of(room, PAIR_META_SIZE);
+        offer->room = room - min_of(room, VOLUME_MIRROR_METADATA_SIZE);
 }
 
 int pair_survey_find(const char *volumes_dir, PairSurvey *ret) {

@@ -30,9 +30,7 @@
 
 #define DRBD_HELPER_SETTING "/sys/module/drbd/parameters/usermode_helper"
 
-/* It has room for the bitmap of the largest mirror, so it never has to grow. */
 #define PAIR_ASIDE_INFIX "+aside-" /* in the name of a folder with files that a person has given up */
-#define PAIR_META_SIZE ((uint64_t)130 << 20)
 
 enum { DRBD_MAJOR = 147, PAIR_SECTOR_SIZE = 512 };
 
