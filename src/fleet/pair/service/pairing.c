@@ -93,10 +93,16 @@ static bool start_job(Pair *pair, const PairRecord *record, PairJob job, PairJob
 }
 
 /* Each volume gets the event. The sentence follows its name. */
-static void record_event(const Pair *pair, const PairRecord *record, Event event, const char *sentence) {
+static _printf_(4, 5) void record_event(const Pair *pair, const PairRecord *record, Event event, const char *format,
+                                        ...) {
         Registry *registry = pair->pairing->registry;
         const Picture *picture = cluster_picture(pair->pairing->config.cluster);
+        _cleanup_buffer_ Buffer sentence = BUFFER_INIT;
+        va_list args;
 
+        va_start(args, format);
+        (void)buffer_vprintf(&sentence, format, args);
+        va_end(args);
         for (size_t i = 0; picture && i < record->volumes.length; i++) {
                 const char *volume = record->volumes.items[i].name;
                 const ApplicationName application = recorder_application_of_volume(registry, picture, volume);
@@ -106,37 +112,34 @@ static void record_event(const Pair *pair, const PairRecord *record, Event event
                 event.machine = record->home.machine;
                 event.other = record->partner.machine;
                 event.application = application.text;
-                recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_CHANGES, &event, "%s", sentence));
+                recorder_commit(registry,
+                                recorder_draft(registry, EVENT_CLASS_CHANGES, &event, "%s", text_of(&sentence)));
         }
 }
 
 static void record_takeover(Pair *pair, const PairRecord *record) {
-        _cleanup_free_ char *sentence = str_printf("was taken over by %s from %s, with all its writes",
-                                                   record->home.machine, record->partner.machine);
         const char *reason = pair->step.was_handed_over ? "its home has handed it over" : "its home was lost";
 
         pair->seen = PAIR_ALONE; /* this event says enough */
-        if (sentence)
-                record_event(pair, record, (Event){.action = "taken-over", .reason = reason}, sentence);
+        record_event(pair, record, (Event){.action = "taken-over", .reason = reason},
+                     "was taken over by %s from %s, with all its writes", record->home.machine,
+                     record->partner.machine);
 }
 
 /* Who must choose between the partner's data and a copy needs to know since when the partner lacks writes. */
 static void record_pairing(Pair *pair, const PairRecord *record) {
         const PairState before = pair->seen;
-        _cleanup_free_ char *sentence = NULL;
 
         pair->seen = record->state;
         if (!str_equals(record->home.machine, pair->pairing->config.machine) || before == PAIR_FILLING ||
             before == record->state || record->state == PAIR_FILLING || record->state > PAIR_PAIRED)
                 return;
         if (record->state == PAIR_ALONE)
-                sentence = str_printf("is alone on %s, so %s lacks its later writes", record->home.machine,
-                                      record->partner.machine);
+                record_event(pair, record, (Event){.action = "alone"}, "is alone on %s, so %s lacks its later writes",
+                             record->home.machine, record->partner.machine);
         else
-                sentence = str_printf("is on %s and on %s again", record->home.machine, record->partner.machine);
-        if (sentence)
-                record_event(pair, record, (Event){.action = record->state == PAIR_ALONE ? "alone" : "paired"},
-                             sentence);
+                record_event(pair, record, (Event){.action = "paired"}, "is on %s and on %s again",
+                             record->home.machine, record->partner.machine);
 }
 
 static void begin_work(Pair *pair, const PairRecord *record) {
