@@ -115,8 +115,9 @@ int volume_verb_adopt(void *group, VerbCall *call) {
                 (void)buffer_printf(&facts, "\n" FLEET_OFFSITE_FIRST, name);
         if (fleet_volume_is_mirrored(order.volume))
                 (void)buffer_append_string(&facts, "\nThat holds for all volumes of its mirror. Writes that only the "
-                                                   "mirror's other machine has are lost. \"faering events\" shows "
-                                                   "whether the mirror was alone, and since when.");
+                                                   "mirror's other machine has are lost. \"faering events\" may "
+                                                   "show since when the mirror was alone. A machine that fails can "
+                                                   "lose that event, so its absence proves nothing.");
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
         if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);
