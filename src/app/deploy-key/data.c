@@ -120,47 +120,47 @@ static void check_unchanged(const KeyCheck *check, const Service *service, CopyK
                    *wanted ? wanted : APP_COPY_NEVER);
 }
 
-/* The lines of its unit that choose machines, sorted. */
-static int write_machine_choice(const Service *service, Buffer *to) {
-        _cleanup_string_list_ StringList lines = {0};
-        Slice rest = slice_from(service->unit), line;
-
-        while (slice_split(&rest, '\n', &line))
-                if ((str_starts_with(line.data, "MachineName=") || str_starts_with(line.data, "MachineMetadata=")) &&
-                    string_list_add_slice(&lines, line) < 0)
-                        return -ENOMEM;
-        string_list_sort(&lines);
-        for (size_t i = 0; i < lines.length; i++)
-                text_list(to, lines.items[i]);
-        return buffer_failed(to) ? -ENOMEM : 0;
-}
-
 static bool is_mirrored(const KeyCheck *check, const Version *version, const char *service) {
         return version_service(version, service) &&
                *copies_of_group(&check->app->head.options, version, service, COPY_KEY_MIRROR);
 }
 
-/* 1: the service chooses no machines, or those that the administrator has chosen for the same mirror. */
+/* 1: the administrator has made that choice of machines for a service in the group of `member`. */
+static int was_chosen_for(const Version *granted, const char *member, const char *choice) {
+        _cleanup_string_list_ StringList group = {0};
+
+        if (version_group_of(granted, member, &group) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < group.length; i++) {
+                _cleanup_buffer_ Buffer machines = BUFFER_INIT;
+
+                if (uses_write_machines(version_service(granted, group.items[i]), &machines) < 0)
+                        return -ENOMEM;
+                if (str_equals(choice, text_of(&machines)))
+                        return 1;
+        }
+        return 0;
+}
+
+/* 1: the service chooses no machines, or those that the administrator has chosen for each mirror that its group joins. */
 static int has_granted_choice(const KeyCheck *check, const Service *service) {
         _cleanup_buffer_ Buffer wanted = BUFFER_INIT;
         _cleanup_string_list_ StringList group = {0};
+        int r = 0;
 
-        if (write_machine_choice(service, &wanted) < 0 ||
+        if (uses_write_machines(service, &wanted) < 0 ||
             version_group_of(check->wanted.version, service->name, &group) < 0)
                 return -ENOMEM;
         if (buffer_length(&wanted) == 0)
                 return 1;
         for (size_t i = 0; i < group.length; i++) {
-                _cleanup_buffer_ Buffer granted = BUFFER_INIT;
-
                 if (!is_mirrored(check, check->granted.version, group.items[i]))
                         continue;
-                if (write_machine_choice(version_service(check->granted.version, group.items[i]), &granted) < 0)
-                        return -ENOMEM;
-                if (str_equals(text_of(&wanted), text_of(&granted)))
-                        return 1;
+                r = was_chosen_for(check->granted.version, group.items[i], text_of(&wanted));
+                if (r <= 0)
+                        return r;
         }
-        return 0;
+        return r;
 }
 
 static bool are_apart(const Version *version, const char *first, const char *second) {

@@ -49,6 +49,9 @@ void uses_deinit(Uses *uses);
 /* uses.c: fills the zeroed `uses`. With `is_granted` it adds those that these imply. -ENOMEM. */
 int uses_list(KeyVersion version, const Service *service, bool is_granted, Uses *uses);
 
+/* Appends the names and the metadata by which the service chooses its machines, sorted. -ENOMEM. */
+int uses_write_machines(const Service *service, Buffer *to);
+
 /* Whether a program acts on labels of that name. */
 bool uses_is_reserved_label(const char *name);
 

@@ -448,6 +448,8 @@ static void test_data_and_copies_stay(void **state) {
 #define MIRRORED COPIES("mirror: 1G")
 #define OWN_KEYS(keys) "    x-faering: {" keys "}\n"
 #define SHARES "    volumes: [rows:/rows]\n"
+#define UNNAMED "    volumes: [/own]\n"
+#define UNNAMED_AND_SHARES "    volumes: [/own, rows:/rows]\n"
 
 static void test_a_key_cannot_keep_a_group_from_its_mirrors_partner(_unused_ void **state) {
         static const Case cases[] = {
@@ -457,6 +459,9 @@ static void test_a_key_cannot_keep_a_group_from_its_mirrors_partner(_unused_ voi
                 {DB MIRRORED, DB OTHER SHARES OWN_KEYS("machines: [m1]") MIRRORED,
                  .refusal = "choose machines for other"},
                 {DB OTHER OWN_KEYS("machines: [m1]") MIRRORED, DB OTHER SHARES OWN_KEYS("machines: [m1]") MIRRORED,
+                 .refusal = "choose machines for other"},
+                {DB OTHER UNNAMED OWN_KEYS("machines: [m2, m3]") MIRRORED,
+                 DB OTHER UNNAMED_AND_SHARES OWN_KEYS("machines: [m2, m3]") MIRRORED,
                  .refusal = "choose machines for other"},
                 {DB OTHER MIRRORED, DB OWN_KEYS("apart: x") OTHER OWN_KEYS("apart: x") MIRRORED,
                  .refusal = "keep db apart from other"},

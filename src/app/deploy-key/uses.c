@@ -257,27 +257,38 @@ static void add_old_container_names(const UseListing *listing) {
                         add_container_name(listing, json_item(json_object_get(endpoint, "Aliases"), k));
 }
 
+int uses_write_machines(const Service *service, Buffer *to) {
+        _cleanup_string_list_ StringList machines = {0};
+        Slice rest = slice_from(service->unit), line, key;
+
+        while (slice_split(&rest, '\n', &line))
+                if (str_starts_with(line.data, "Machine") && slice_split(&line, '=', &key) &&
+                    string_list_add_slice(&machines, line) < 0)
+                        return -ENOMEM;
+        string_list_sort(&machines);
+        for (size_t i = 0; i < machines.length; i++)
+                text_list(to, machines.items[i]);
+        return buffer_failed(to) ? -ENOMEM : 0;
+}
+
 static void add_unit(const UseListing *listing) {
         static const char name_key[] = "Environment=" UNIT_CLIENT_NAME_VARIABLE "=";
-        _cleanup_string_list_ StringList machines = {0};
         _cleanup_buffer_ Buffer choice = BUFFER_INIT;
         Slice rest = slice_from(listing->service->unit), part;
 
         while (slice_split(&rest, '\n', &part)) {
                 _cleanup_free_ char *line = slice_dup(part);
 
-                if (!line ||
-                    (str_starts_with(line, "Machine") && string_list_add(&machines, strchr(line, '=') + 1) < 0))
+                if (!line)
                         listing->uses->lacks_memory = true;
                 else if (str_starts_with(line, name_key))
                         add_container_name(listing, line + strlen(name_key));
                 else if (str_starts_with(line, "CPU="))
                         listing->uses->amounts[AMOUNT_RESERVED_CPU] = (uint64_t)(strtod(line + 4, NULL) * MILLI + 0.5);
         }
-        string_list_sort(&machines);
-        for (size_t i = 0; i < machines.length; i++)
-                text_list(&choice, machines.items[i]);
-        if (machines.length > 0)
+        if (uses_write_machines(listing->service, &choice) < 0)
+                listing->uses->lacks_memory = true;
+        if (buffer_length(&choice) > 0)
                 uses_add(listing, (UseFinding){USE_KEPT, .key = "x-faering", .entry = "machines"},
                          "the choice of machines (%s)", text_of(&choice));
         if (listing->service->is_global)
