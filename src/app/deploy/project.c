@@ -396,6 +396,8 @@ int project_settle_copies(App *app, Project *project, const CopySettings *given)
                 r = app_copying_keep_spellings(options, app->state.current, project->draft.version);
         if (r >= 0)
                 r = app_copying_remember(options, project->draft.version, given);
+        if (r >= 0)
+                r = app_copying_warn_of_mirrors(&project->compose, &project->draft, options);
         if (r < 0)
                 return ui_check(ui, r, &error);
         project_print_warnings(app, project);

@@ -168,8 +168,7 @@ static const char *first_file_key(const json_t *own) {
         return NULL;
 }
 
-/* A group has one mirror, of the largest size that its services ask for. */
-static int warn_of_overruled_mirrors(ComposeProject *project, const AppDraft *draft) {
+int app_copying_warn_of_mirrors(ComposeProject *project, const AppDraft *draft, const AppOptions *options) {
         version_foreach (draft->version, service) {
                 const json_t *model = json_object_get(json_object_get(draft->work, service->name), "model");
                 const json_t *own = json_object_get(model, "x-faering");
@@ -178,6 +177,8 @@ static int warn_of_overruled_mirrors(ComposeProject *project, const AppDraft *dr
                 if (!*size || !json_object_get(own, "mirror") ||
                     copies_amount(COPY_KEY_MIRROR, json_text(own, "mirror")) == copies_amount(COPY_KEY_MIRROR, size))
                         continue;
+                if (!str_equals(size, copies_value(options, draft->version, service, COPY_KEY_MIRROR)))
+                        continue; /* an option replaces them all */
                 if (compose_warn(project, own, "mirror",
                                  "%s gets the mirror of %s that another service of its group asks for. Services that "
                                  "share data have one mirror",
@@ -217,7 +218,7 @@ int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error) {
                         return -ENOMEM;
         }
         if (has_data || !first_file_key(top))
-                return warn_of_overruled_mirrors(project, draft);
+                return 0;
         return compose_warn(project, top, first_file_key(top), "no service has data, so %s has no effect",
                             first_file_key(top));
 }

@@ -37,3 +37,6 @@ int app_copying_remember(AppOptions *options, const Version *version, const Copy
  * all services have their images, which may add volumes. -EINVAL with "FILE:LINE:COLUMN: reason".
  */
 int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error);
+
+/* A group has one mirror, of the largest size that its services ask for. Warns of their other sizes. -ENOMEM. */
+int app_copying_warn_of_mirrors(ComposeProject *project, const AppDraft *draft, const AppOptions *options);

@@ -138,6 +138,8 @@ def test_a_mirror_names_what_it_lacks_and_the_settings_that_it_overrules(tmp_pat
     assert "mirror" not in said({"mirror": "1G"}, {"mirror": "1024M"}, *GUARDED)
     for smaller in ("never", "512M"):
         assert "web gets the mirror of 1G" in said({"mirror": "1G"}, {"mirror": smaller}, *GUARDED)
+    for option in ("never", "2G"):
+        assert "gets the mirror" not in said({"mirror": "1G"}, {"mirror": "512M"}, *GUARDED, "--mirror", option)
 
 
 @needs_root
