@@ -102,7 +102,10 @@ def test_two_applications_share_a_volume_only_if_both_ask_for_the_mirror(cluster
     put(cluster.folder / "other/compose.yaml", json.dumps({"services": {"reader": reader}, "volumes": {"files": {"external": True, "name": "shop_files"}}}))
     plan = "cd other; faering deploy --dry-run --copy-every 1h --recover-after 20s"
     assert "asks for a mirror" in cluster.refusal(plan)
-    assert "gets a mirror" not in cluster.sh(f"{plan} --mirror 512M 2>&1")
+    assert "gets a mirror" not in cluster.sh(f"{plan.replace('--dry-run', '--yes')} --mirror 512M 2>&1")
+    assert "stays in its mirror while shop" in cluster.sh("cd other; faering deploy --yes --mirror never 2>&1")
+    cluster.sh("faering app remove other --yes")
+    cluster.check_all()
 
 
 def test_a_mirror_that_is_nearly_full_grows_and_does_not_shrink(cluster: MirrorCluster):

@@ -13,6 +13,7 @@
 #include "client/fleet/copies.h"
 #include "client/fleet/machines.h"
 #include "client/fleet/names.h"
+#include "client/fleet/units.h"
 #include "client/fleet/volumes.h"
 #include "os/disk-reserve.h"
 
@@ -231,6 +232,42 @@ static uint64_t present_size(const App *app, const AppPlan *plan, const StringLi
         return size;
 }
 
+/* The unit of another application that asks for the mirror of the volume, or NULL. */
+static const char *find_other_asker(const App *app, const json_t *volume) {
+        const json_t *users = json_object_get(volume, "users");
+
+        for (size_t i = 0; i < json_array_size(users); i++) {
+                const char *user = json_item(users, i);
+                json_auto_t *unit = NULL;
+
+                if (app_unit(app, user)->exists)
+                        continue;
+                /* Without an answer, the plan warns of the loss. */
+                if (fleet_client_get_of(app->fleet, "/fleet/v1/units", user, &unit, NULL) >= 0 && unit &&
+                    fleet_unit_has_key(unit, "Mirror"))
+                        return user;
+        }
+        return NULL;
+}
+
+static void describe_end(const App *app, const AppPlan *plan, const char *service, const StringList *group) {
+        const char *other = NULL;
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(plan->volumes, "volumes"), i, volume)
+                if (!other && is_of_group(app, plan, volume, group))
+                        other = find_other_asker(app, volume);
+        if (other)
+                app_note(app, NOTE(.kind = NOTE_ADVICE), "The data of %s stays in its mirror while %s asks for that.",
+                         service, other);
+        else
+                app_note(app, NOTE(.kind = NOTE_LOSS),
+                         "The data of %s leaves its mirror, so a lost machine costs its last writes. The services stop "
+                         "once more for that.",
+                         service);
+}
+
 void app_describe_mirrors(const App *app, const AppPlan *plan) {
         const Version *version = plan->version;
         _cleanup_string_list_ StringList seen = {0};
@@ -253,10 +290,7 @@ void app_describe_mirrors(const App *app, const AppPlan *plan) {
                                  "not even if this deploy fails.",
                                  service->name, copies_size(size).text);
                 else if (size == 0 && had > 0)
-                        app_note(app, NOTE(.kind = NOTE_LOSS),
-                                 "The data of %s leaves its mirror, so a lost machine costs its last writes. The "
-                                 "services stop once more for that.",
-                                 service->name);
+                        describe_end(app, plan, service->name, &group);
         }
 }
 
