@@ -53,5 +53,5 @@ unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['r
 fuzzers += [{'name': 'script-link', 'dependencies': [cli_dep]}]
 fuzzers += [{'name': 'template', 'dependencies': [cli_dep]}, {'name': 'gate-command', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['spec', 'template']}]
-unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['majority']}]
+unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['majority', 'mirror-loss']}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]

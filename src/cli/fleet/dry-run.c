@@ -2,8 +2,10 @@
 #include "cli/fleet/dry-run.h"
 
 #include "base/json.h"
+#include "cli/fleet/mirror-loss.h"
 #include "cli/fleet/volumes.h"
 #include "client/fleet/names.h"
+#include "client/fleet/volumes.h"
 
 void dry_run_say(DryRun *run, const char *format, ...) {
         _cleanup_free_ char *named = NULL;
@@ -137,11 +139,22 @@ static void say_state(DryRun *run, const json_t *machine, const char *state) {
                 dry_run_say(run, "%s would get no new units", id);
 }
 
+static void say_drained_partners(DryRun *run, const json_t *loss) {
+        json_auto_t *all = NULL, *names = NULL;
+
+        (void)fleet_client_get_volumes(&run->group->client, &all, NULL); /* an older daemon has no volumes */
+        names = mirror_loss_list_without_partner(json_object_get(all, "volumes"), loss);
+        for (size_t i = 0; i < json_array_size(names); i++)
+                dry_run_say(run,
+                            "The partner of volume %s could no longer take over, until another machine replaces it",
+                            json_item(names, i));
+}
+
 int dry_run_machines(FleetGroup *group, const char *verb, const char *state, const StringList *ids) {
         _cleanup_json_answer_ JsonAnswer machines = {0}, answer = {0};
         _cleanup_string_list_ StringList warned = {0};
         DryRun run = {.group = group};
-        json_t *machine, *rows;
+        json_t *machine, *loss, *rows;
         size_t i;
         int code = fleet_ask_whatif(group, verb, ids, &answer)
                            ?: fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &machines);
@@ -151,10 +164,13 @@ int dry_run_machines(FleetGroup *group, const char *verb, const char *state, con
         json_array_foreach (json_object_get(machines.json, "machines"), i, machine)
                 if (string_list_contains(ids, json_text(machine, "id")))
                         say_state(&run, machine, state);
-        rows = json_object_get(json_array_get(json_object_get(answer.json, "losses"), 0), "units");
+        loss = json_array_get(json_object_get(answer.json, "losses"), 0);
+        rows = json_object_get(loss, "units");
         code = dry_run_say_rows(&run, rows, NULL);
         if (code != 0)
                 return code;
+        if (str_equals(state, "draining"))
+                say_drained_partners(&run, loss);
         dry_run_end(&run);
         return fleet_warn_of_listed(group, rows, &warned);
 }

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/fleet/majority.h"
+#include "cli/fleet/mirror-loss.h"
 #include "cli/fleet/volumes.h"
 #include "cli/listing.h"
 #include "client/fleet/costs.h"
@@ -99,7 +100,10 @@ static int add_lost_data(FleetGroup *group, json_t *losses) {
         json_array_foreach(losses, i, loss) {
                 json_auto_t *found = find_lost_data(json_object_get(answer.json, "volumes"), loss);
                 json_auto_t *guarded = find_guarded(json_object_get(answer.json, "volumes"), loss);
+                json_auto_t *alone = mirror_loss_list_alone(json_object_get(answer.json, "volumes"), loss);
 
+                if (json_array_size(alone) > 0)
+                        (void)json_object_set(loss, "mirrorsAlone", alone);
                 if (json_array_size(guarded) > 0)
                         (void)json_object_set(loss, "needMajority", guarded);
                 if (json_array_size(found) > 0)
@@ -266,6 +270,8 @@ static void print_losses(const FleetGroup *group, json_t *losses, const json_t *
                 printf(":\n%s", text_of(&verdict));
                 (void)print_units(group, loss, "no unit moves");
                 print_lost_data(json_object_get(loss, "volumes"));
+                json_array_foreach(json_object_get(loss, "mirrorsAlone"), j, id)
+                        printf("The mirror of volume %s would be alone\n", json_as_text(id));
                 print_lost_images(json_object_get(loss, "images"), "be lost: no registry and no other machine has it");
         print_lost_images(json_object_get(loss, "pinnedImages"), "have to come from its registry: no other machine has it");
                 print_costs(json_object_get(loss, "applications"));

@@ -15,6 +15,7 @@ cli_sources += files(
   'log-tail.c',
   'look.c',
   'majority.c',
+  'mirror-loss.c',
   'orders.c',
   'programs.c',
   'revive.c',

@@ -1,0 +1,9 @@
+#pragma once
+/* What a loss of whatif means for the mirrors that work now. `volumes` is the list of /faering/v1/volumes, or NULL. */
+#include <jansson.h>
+
+/* A new array with the names of the volumes whose mirror would keep only one of its two machines. NULL without memory. */
+json_t *mirror_loss_list_alone(const json_t *volumes, const json_t *loss);
+
+/* The same for the volumes whose home stays, and whose partner is among the machines of the loss. */
+json_t *mirror_loss_list_without_partner(const json_t *volumes, const json_t *loss);
