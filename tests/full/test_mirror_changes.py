@@ -143,7 +143,7 @@ def test_a_drain_gives_the_data_to_the_partner(cluster: MirrorCluster):
 
 def test_all_machines_reboot_in_turn(cluster: MirrorCluster):
     cluster.await_green()
-    said = cluster.sh(f"{ROOT}/setup --yes --reboot root@m1 root@m2 root@m3 2>&1")
+    said = cluster.sh(f"{ROOT}/setup --yes --packages {cluster.packages} --reboot root@m1 root@m2 root@m3 2>&1")
     print(said)
     assert "shop will pause at the reboot" in said and "shop will be off" not in said and "book will be off during the reboot" in said
     assert cluster.is_paired()
