@@ -40,6 +40,11 @@ typedef struct PairOffer {
 bool pair_standing_equals(const PairStanding *a, const PairStanding *b);
 bool pair_report_equals(const PairReport *a, const PairReport *b);
 
+/* How far a partner has caught up. DRBD names no percentage once that is done. */
+static inline unsigned pair_report_progress(const PairReport *report) {
+        return report->standing.is_in_step ? 100 : report->percent;
+}
+
 /* These append, and return 0 or -ENOMEM. */
 int pair_report_write(const PairReport *report, Buffer *to);
 int pair_offer_write(const PairOffer *offer, Buffer *to);

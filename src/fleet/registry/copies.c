@@ -124,7 +124,7 @@ static TransferPair survey_pair(const Registry *registry, const Transfer *transf
         pair.is_partner_intact = registry_partner_is_intact(registry, own);
         pair.has_broken_home =
                 registry_illness(registry_machine(registry, own->record.home.machine))->ill & ILLNESSES_OF_BROKEN_DISK;
-        pair.percent = partner ? partner->percent : 0;
+        pair.percent = partner ? pair_report_progress(partner) : 0;
         pair.problem = partner ? partner->problem : NULL;
         return pair;
 }

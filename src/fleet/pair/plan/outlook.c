@@ -130,7 +130,7 @@ static void describe_lag(const Registry *registry, MirrorOutlook *outlook) {
                 (void)error_set(why, 0, "%s %s", ill->name, illness_phrase(ill->broken_disk));
         else if (outlook->is_busy)
                 (void)error_set(why, 0, "%s catches up, and is at %u%%", partner.name,
-                                partner.report.standing.is_in_step ? 100 : partner.report.percent);
+                                pair_report_progress(&partner.report));
         else if (*troubled->report.problem)
                 (void)error_set(why, 0, "on %s, %s", troubled->name, troubled->report.problem);
         else if (home.report.is_refused)
