@@ -320,14 +320,19 @@ static bool is_not_ready(const json_t *volume) {
         return *json_text(volume, "machine") && !str_equals(json_text(volume, "state"), "ready");
 }
 
-static const Instance *find_starting(const App *app) {
+/* A unit that was stopped for its data stays so for a moment after that is ready. Jobs may take as long as they like. */
+static bool are_services_back(const App *app) {
         instances_foreach (&app->state.instances, instance) {
-                const UnitVerdict verdict = application_verdict(&app->state, instance);
+                const Service *service = application_service(&app->state, instance->service.text);
+                const VerdictKind kind = application_verdict(&app->state, instance).kind;
 
-                if (verdict.kind == VERDICT_STARTING || verdict.kind == VERDICT_FAILED)
-                        return instance;
+                if (!service || service->kind != SERVICE_LASTING || instance->is_one_off ||
+                    instance->desired != UNIT_LAUNCHED)
+                        continue;
+                if (kind != VERDICT_WORKS && kind != VERDICT_DONE)
+                        return false;
         }
-        return NULL;
+        return true;
 }
 
 typedef struct Wait {
@@ -360,7 +365,7 @@ static int look(App *app, Wait *wait, const json_t *all) {
         const json_t *volume = find_volume(app, all, is_under_way), *mirror = json_object_get(volume, "mirror");
         Usec idle;
 
-        if (!volume && (!wait->told || (!find_volume(app, all, is_not_ready) && !find_starting(app))))
+        if (!volume && (!wait->told || (!find_volume(app, all, is_not_ready) && are_services_back(app))))
                 return 0;
         if (volume)
                 idle = tell(app, wait,
@@ -415,7 +420,8 @@ int app_await_mirrors(App *app) {
                 json_auto_t *all = NULL;
                 int r;
 
-                if (fleet_get_volumes(app_group(app), &all) != 0)
+                /* In the other order, the units could be seen before their stop, and the volumes after it. */
+                if (fleet_get_volumes(app_group(app), &all) != 0 || app_look(app) != 0)
                         return CLI_FAILED;
                 r = look(app, &wait, all);
                 if (r == 0 && wait.told)
