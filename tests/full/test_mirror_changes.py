@@ -94,7 +94,7 @@ def test_a_mirror_that_is_alone_is_a_problem(cluster: MirrorCluster):
         partner.sh(MEND_LINK)
     cluster.check_all()
     said = cluster.sh("faering events shop_files")
-    assert said.rindex(f"is alone on {home.name}, so {partner.name} lacks") < said.rindex(f"is on {home.name} and on {partner.name} again")
+    assert said.rindex(f"is alone on {home.name}, so {partner.name} lacks") < said.rindex(f"is on {home.name} and on {partner.name} again: ")
 
 
 def test_two_applications_share_a_volume_only_if_both_ask_for_the_mirror(cluster: MirrorCluster):

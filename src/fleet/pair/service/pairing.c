@@ -135,11 +135,12 @@ static void record_pairing(Pair *pair, const PairRecord *record) {
             before == record->state || record->state == PAIR_FILLING || record->state > PAIR_PAIRED)
                 return;
         if (record->state == PAIR_ALONE)
-                record_event(pair, record, (Event){.action = "alone"}, "is alone on %s, so %s lacks its later writes",
-                             record->home.machine, record->partner.machine);
+                record_event(pair, record, (Event){.action = "alone", .reason = "the two are no longer in step"},
+                             "is alone on %s, so %s lacks its later writes", record->home.machine,
+                             record->partner.machine);
         else
-                record_event(pair, record, (Event){.action = "paired"}, "is on %s and on %s again",
-                             record->home.machine, record->partner.machine);
+                record_event(pair, record, (Event){.action = "paired", .reason = "the partner has caught up"},
+                             "is on %s and on %s again", record->home.machine, record->partner.machine);
 }
 
 static void begin_work(Pair *pair, const PairRecord *record) {
