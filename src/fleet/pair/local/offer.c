@@ -113,12 +113,13 @@ static void find_files_aside(const char *folder, PairSurvey *survey) {
         }
 }
 
-/* The folder is made with the first mirror. */
+/* The folder is made with the first mirror. People know it by its real path, and not by the engine's link to it. */
 static void make_survey(const char *volumes_dir, void *result) {
         PairSurvey *survey = result;
         PairOffer *offer = &survey->offer;
         Error why = ERROR_NONE;
-        PairPath folder = pair_path("%s/" PAIR_FILES_FOLDER, volumes_dir);
+        _cleanup_free_ char *real = realpath(volumes_dir, NULL);
+        PairPath folder = pair_path("%s/" PAIR_FILES_FOLDER, real ?: volumes_dir);
         uint64_t room;
 
         find_files_aside(folder.text, survey);
