@@ -40,7 +40,6 @@ nav:
           - data.md
           - backups.md
           - recovery.md
-          - mirror.md
           - postgres.md
           - xfs.md
       - Problems:
