@@ -40,6 +40,7 @@ nav:
           - data.md
           - backups.md
           - recovery.md
+          - mirror.md
           - postgres.md
           - xfs.md
       - Problems:

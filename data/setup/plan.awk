@@ -322,7 +322,7 @@ function note_cluster(    m, i, row, members, is_named, others, rebooted) {
         }
     if (rebooted)
         note("The machines reboot one after the other. " \
-            "A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : "."))
+            "A service with data is off while its machine reboots" (members < 3 ? ", and so is the store with its only voter." : ", unless it has a mirror."))
     if (others != "" && turns)
         note("These machines of the cluster are not named, and stay as they are: " others ".")
     if (founder && !restores())

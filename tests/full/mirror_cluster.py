@@ -1,7 +1,6 @@
 """The three servers of stock_cluster.py with a mirrored application: MariaDB, SQLite and synced files. Clients outside write to it.
 
 All have Debian 13, and a second disk, which can fail. It has the files of mirrors, or all volumes.
-No package has faering-mirror yet, so the test brings it along.
 """
 import contextlib
 import json
@@ -143,7 +142,6 @@ class MirrorCluster(Cluster):
 
     def prepare_shop(self) -> None:
         self.note_machines()
-        self.on_all(lambda guest: guest.sh("install /root/faering-mirror /usr/libexec/faering/"))
         self.on_all(lambda guest: guest.sh(" ".join(f"'{word}'" for word in IMAGE.import_command()) + " </root/image.tar"))
         put(self.folder / "shop/compose.yaml", json.dumps(SHOP))
 
@@ -242,7 +240,6 @@ class MirrorCluster(Cluster):
 def add_files(root: Path, second_disk: str) -> None:
     shutil.copy(shutil.which("restic") or "restic", root / "usr/bin")
     shutil.copy(demo_images.archive_of(IMAGE, BUILD), root / "root/image.tar")
-    run("strip", "-o", root / "root/faering-mirror", BUILD / "src/fleet/pair/local/faering-mirror")
     put(root / "etc/systemd/system/second-disk.service", DISK_UNIT.format(second_disk))
     link(root / "etc/systemd/system/multi-user.target.wants/second-disk.service", "../second-disk.service")
 

@@ -94,6 +94,7 @@ def test_the_upgrade_stops_at_a_new_problem_and_goes_on_when_it_is_mended(hosts:
         three.apt("install --no-install-recommends wireguard-go")
         wait_until("the tunnel works", lambda: one.run("faering", "cluster", "network", "--try").returncode == 0)
     assert [sorted(installed_versions(host)) for host in (one, two)] == [["faering", "faering-docker", "faering-etcdctl"], ["faering"]]
+    assert three.path("/usr/sbin/mkfs.xfs").exists() and three.run("sh", "-c", "command -v drbdsetup").returncode == 0  # 0.3.0 did not recommend them
     assert len({version for host in (one, two, three) for version in installed_versions(host).values()}) == 1
     assert [host.show("everywhere", "InvocationID") for host in (one, two, three)] == before
     said = terminal.ok(UPGRADE)

@@ -52,6 +52,8 @@ UNTYPED = {
     ("monitoring", "E-mail"): ("it needs a mail server, and asks for a password", "tests/integration/monitoring/test_hosts_notify_services.py"),
     ("firewall", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("firewall", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    **{("mirror", section): ("it needs Debian's own kernel in QEMU", "tests/full/test_mirror_rescue.py")
+       for section in ("Turn it on", "Pull the plug", "Grow it, or turn it off", "Read the data without Faering")},
     ("host", "Publish a version"): ("it needs a built image", "tests/integration/host/test_hosts_update.py"),
 }
 

@@ -29,6 +29,7 @@ CANDIDATES = {
     "full-fallback-application": f"{PACKAGING} docs/formats src/app/model",
     "full-mirror": "src/fleet/pair src/fleet/recovery tests/data/mirror tests/full/slow-clock.c",
     "full-mirror-changes": "src/fleet/pair src/fleet/copy src/data/copier src/cli/app/mirrors.c tests/data/mirror tests/full/slow-clock.c",
+    "full-mirror-rescue": f"{PACKAGING} docs/mirror.md src/fleet/pair src/fleet/relief src/cli/offsite tests/data/mirror tests/full/slow-clock.c",
     "full-network": "src/host/boot tests/data/network",
     "full-releasing": f"{PACKAGING} tools/release tools/releasing tools/sign-repository tools/publish-image",
     "full-setup-packages": f"{PACKAGING} setup data/setup",
@@ -43,6 +44,7 @@ CANDIDATES = {
     "full-stock-kernel": "src/containers/network src/containers/runtime",
     "full-stock-limits": "src/containers/runtime",
     "image-installer": f"{HOST_IMAGE} src/host/installer src/cli/host",
+    "image-mirrored": f"{HOST_IMAGE} src/fleet/pair/local",
     "image-old-machine": f"{HOST_IMAGE} src/host/update",
     "image-updates": f"{HOST_IMAGE} src/host/update tools/publish-image",
 }

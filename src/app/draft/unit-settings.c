@@ -88,8 +88,8 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                                 project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                 near ? "did you mean "
                                      : "it has apart, before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                       "data, dns, docker_socket, machines, once, publish, recover_after, redirect, "
-                                       "roles, same_data, schedule, several_writers, shared and store",
+                                       "data, dns, docker_socket, machines, mirror, once, publish, recover_after, "
+                                       "redirect, roles, same_data, schedule, several_writers, shared and store",
                                 near ?: "");
                 if (str_equals(key, "dns") && node == project->model)
                         continue;

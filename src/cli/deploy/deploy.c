@@ -749,8 +749,9 @@ static int run_deploy(void *userdata, VerbCall *call) {
                 {"recover-after", 0, OPTION_STRING, "TIME", NULL,
                  "start from the copy when the data's machine is away this long, such as 5min, or never; experimental",
                  &deploy.copy_options[COPY_KEY_RECOVER], NULL},
-                /* No package has faering-mirror until it has passed its proof, so each machine refuses this. */
-                {"mirror", 0, OPTION_STRING, "SIZE", NULL, NULL, &deploy.copy_options[COPY_KEY_MIRROR], NULL},
+                {"mirror", 0, OPTION_STRING, "SIZE", NULL,
+                 "keep each synced write on two machines, in this much room, such as 20G, or never; experimental",
+                 &deploy.copy_options[COPY_KEY_MIRROR], NULL},
                 APP_NO_COPY_OPTION(deploy.no_copy),
                 {"delete-files", 0, OPTION_SWITCH, NULL, NULL,
                  "remove from writable folders the files that you have deleted here", &deploy.project.deletes_files,

@@ -5,16 +5,7 @@
 
 #include "base/text.h"
 #include "fleet/pair/local/offer.h"
-#include "fleet/pair/local/site.h"
 #include "fleet/pair/plan/outlook.h"
-
-int fleet_admit_mirrored(const char *unit, Error *error) {
-        _cleanup_free_ char *program = pair_find_program();
-
-        return program ? 0
-                       : error_set(error, -EINVAL, "%s has Mirror=, and the program faering-mirror is not installed",
-                                   unit);
-}
 
 int fleet_write_mirror(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                        const char *volume) {

@@ -3,9 +3,6 @@
 #include "base/json-write.h"
 #include "fleet/registry/copies.h"
 
-/* Whether this installation can take a unit with Mirror=. -EINVAL with the reason. */
-int fleet_admit_mirrored(const char *unit, Error *error);
-
 /* Writes the member "mirror" of a volume, if it has one or is to have one. -ENOMEM. */
 int fleet_write_mirror(JsonWriter *json, const Registry *registry, const Picture *picture, const CopyGroup *group,
                        const char *volume);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "fleet/api/mirrors.h"
 #include "fleet/api/recovery.h"
 #include "fleet/pair/plan/outlook.h"
 #include "fleet/registry/same-data.h"
@@ -126,8 +125,6 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
         if (unit_requirements_read(file, name, &requirements) < 0)
                 return -ENOMEM;
         if (requirements.copying.recover_after > 0 && fleet_admit_guarded(api->registry, name, error) < 0)
-                return -EINVAL;
-        if (requirements.copying.mirror > 0 && fleet_admit_mirrored(name, error) < 0)
                 return -EINVAL;
         key = unit_new_form(&requirements);
         older = key ? fleet_name_below(api->registry, level_of_new_form(&requirements)) : NULL;

@@ -285,9 +285,9 @@ static int look_for_name(const LocalVolumes *volumes, const char *name, VolumeFi
         if (!files)
                 return out_of_memory(error);
         if (is_mirrored && volumes->must_not_hang)
-                return error_set(
-                        error, -EXDEV,
-                        "its files are in a mirror that the store does not list for it; see docs/formats/mirrors.md");
+                return error_set(error, -EXDEV,
+                                 "its files are in a mirror that the store does not list for it; docs/mirror.md shows "
+                                 "how to read them");
         if (is_mirrored && !is_mount_point(files))
                 return 0;
         r = look_at_files(files, found, error);

@@ -156,9 +156,9 @@ def test_a_mirror_needs_two_machines_for_its_whole_group(three: Machines) -> Non
 
 
 @needs_root
-def test_a_mirror_is_refused_without_its_program_before_anything_changes(three: Machines) -> None:
+def test_a_mirror_is_refused_on_local_machines_before_anything_changes(three: Machines) -> None:
     with shop(three, "unmirrored") as app:
         app.deploy()
         done = app.try_deploy(*GUARDED, "--mirror", "1G")
-        assert done.returncode == 1 and "faering-mirror is not installed" in " ".join(done.stderr.split()), done.stderr
+        assert done.returncode == 1 and "it is a local machine" in " ".join(done.stderr.split()), done.stderr
         assert not guarded(app)
