@@ -420,8 +420,10 @@ int app_await_mirrors(App *app) {
                 json_auto_t *all = NULL;
                 int r;
 
-                /* In the other order, the units could be seen before their stop, and the volumes after it. */
-                if (fleet_get_volumes(app_group(app), &all) != 0 || app_look(app) != 0)
+                if (fleet_get_volumes(app_group(app), &all) != 0)
+                        return CLI_FAILED;
+                /* The last look at the units may be from before their stop, although the volumes are past it. */
+                if (!find_volume(app, all, is_under_way) && app_look(app) != 0)
                         return CLI_FAILED;
                 r = look(app, &wait, all);
                 if (r == 0 && wait.told)
