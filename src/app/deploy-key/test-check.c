@@ -468,6 +468,8 @@ static void test_a_key_cannot_keep_a_group_from_its_mirrors_partner(_unused_ voi
                 {DB OTHER MIRRORED, DB OTHER OWN_KEYS("machines: [m1]") MIRRORED, .refusal = NULL},
                 {DB COPIES("mirror: 1G, machines: [m1, m2]"), DB OTHER SHARES COPIES("mirror: 1G, machines: [m2, m1]"),
                  .refusal = NULL},
+                {DB OTHER UNNAMED COPIES("mirror: 1G, machines: [m1, m2]"),
+                 DB OTHER UNNAMED_AND_SHARES COPIES("mirror: 1G, machines: [m1, m2]"), .refusal = NULL},
                 {DB, DB OWN_KEYS("machines: [m1]"), .refusal = NULL},
         };
 
