@@ -9,9 +9,6 @@
 #include "base/text.h"
 #include "fleet/unit/application-keys.h"
 
-static const char *const file_keys[COPY_KEYS] = {"copy_every", "copy_keep",     "copy_pause",
-                                                 "copy_to",    "recover_after", "mirror"};
-
 static bool writes_data(const Service *service) {
         return service->writes_data && service->data.keys.length > 0;
 }
@@ -93,10 +90,11 @@ static void check_copies(const KeyCheck *check, const Service *service) {
 
                 if ((!had_copies && (!*wanted || key == COPY_KEY_EVERY)) || !is_weaker(key, wanted, granted))
                         continue;
-                key_refuse(check,
-                           (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = file_keys[key]},
-                           "weaken the copies of %s by changing %s from %s to %s", service->name, file_keys[key],
-                           *granted ? granted : "the default", *wanted ? wanted : "the default");
+                key_refuse(
+                        check,
+                        (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = copy_file_keys[key]},
+                        "weaken the copies of %s by changing %s from %s to %s", service->name, copy_file_keys[key],
+                        *granted ? granted : "the default", *wanted ? wanted : "the default");
         }
 }
 
@@ -115,9 +113,10 @@ static void check_unchanged(const KeyCheck *check, const Service *service, CopyK
         if (service->volumes.length == 0 || (!had_data && !*wanted) ||
             copies_amount(key, wanted) == copies_amount(key, granted))
                 return;
-        key_refuse(check, (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = file_keys[key]},
-                   "change %s of %s from %s to %s", file_keys[key], service->name, *granted ? granted : APP_COPY_NEVER,
-                   *wanted ? wanted : APP_COPY_NEVER);
+        key_refuse(check,
+                   (Refusal){GRAVITY_RESTRICTION, service->name, .key = "x-faering", .entry = copy_file_keys[key]},
+                   "change %s of %s from %s to %s", copy_file_keys[key], service->name,
+                   *granted ? granted : APP_COPY_NEVER, *wanted ? wanted : APP_COPY_NEVER);
 }
 
 static bool is_mirrored(const KeyCheck *check, const Version *version, const char *service) {

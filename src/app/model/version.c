@@ -7,6 +7,8 @@
 #include "base/json.h"
 
 const char *const copy_key_names[COPY_KEYS] = {"every", "keep", "pause", "to", "recover", "mirror"};
+const char *const copy_file_keys[COPY_KEYS] = {"copy_every", "copy_keep",     "copy_pause",
+                                               "copy_to",    "recover_after", "mirror"};
 
 Version *version_new(const char *name) {
         _cleanup_version_ Version *version = calloc(1, sizeof(*version));

@@ -28,6 +28,7 @@ typedef enum CopyKey {
 } CopyKey;
 
 extern const char *const copy_key_names[COPY_KEYS];
+extern const char *const copy_file_keys[COPY_KEYS]; /* as under x-faering */
 
 /* An entry of depends_on. */
 typedef struct Dependency {

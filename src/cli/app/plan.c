@@ -206,12 +206,30 @@ static bool has_same_copies(const Service *a, const Service *b) {
         return true;
 }
 
+/* A key that has left the service's file may still hold for it, by an option or through its group. */
+static int mark_keys_in_effect(const App *app, const Version *version, const Service *service, json_t *phrases) {
+        for (CopyKey key = 0; key < COPY_KEYS; key++) {
+                const char *value = copies_value(&app->state.head.options, version, service, key);
+                const char *name = copy_file_keys[key];
+
+                for (size_t i = 0; *value && i < json_array_size(phrases); i++) {
+                        const char *phrase = json_item(phrases, i);
+
+                        if (!str_starts_with(phrase, name) || !str_equals(phrase + strlen(name), " (removed)"))
+                                continue;
+                        if (json_array_set_new(phrases, i, json_sprintf("%s (removed, but still in effect)", name)) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
+
 /* The options for copies are no part of a version, but they change units, too. */
 static int compare_copies(App *app, const Version *version, const Service *from, const Service *to, json_t *phrases) {
         _cleanup_free_ char *old = service_text(&app->state.head.before, app->state.current, from, false);
         _cleanup_free_ char *new = service_text(&app->state.head.options, version, to, false);
 
-        if (!old || !new)
+        if (!old || !new || mark_keys_in_effect(app, version, to, phrases) < 0)
                 return app_out_of_memory(app);
         for (CopyKey key = 0; has_same_copies(from, to) && key < COPY_KEYS; key++) {
                 const char *phrase = key == COPY_KEY_MIRROR ? "mirror" : "copies";

@@ -117,6 +117,9 @@ def test_each_group_has_its_own_copies(three: Machines) -> None:
         assert re.findall(r"volume rewind (apart.\w+)", app.deploy()) == ["apart.web"]
         app.services["migrate"]["command"][2] = "true"
         assert sorted(re.findall(r"volume rewind (apart.\w+)", app.deploy())) == ["apart.web", "apart_rows"]
+        app.services["db"]["x-faering"] = {}
+        assert "copy_every (removed)" in app.deploy("--dry-run")
+        assert "copy_every (removed, but still in effect)" in app.deploy("--dry-run", "--copy-every", "2h")
 
 
 @needs_root
