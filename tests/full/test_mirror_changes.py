@@ -133,6 +133,7 @@ def test_a_move_loses_no_write(cluster: MirrorCluster, role: str):
 def test_a_drain_gives_the_data_to_the_partner(cluster: MirrorCluster):
     home, partner = cluster.member("home"), cluster.member("partner")
     assert "shop_files could no longer take over" in cluster.sh(f"faering machine drain {partner.name} --dry-run")
+    assert "shop_files could no longer take over" in cluster.run(f"faering fleet whatif drain {partner.name}").stdout
     assert "The mirror of volume shop_files would be alone" in cluster.run(f"faering fleet whatif node-loss {partner.name}").stdout
     print(cluster.sh(f"faering machine drain {home.name} --with-data 2>&1"))
     assert cluster.member("home") is partner

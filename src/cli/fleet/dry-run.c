@@ -145,9 +145,7 @@ static void say_drained_partners(DryRun *run, const json_t *loss) {
         (void)fleet_client_get_volumes(&run->group->client, &all, NULL); /* an older daemon has no volumes */
         names = mirror_loss_list_without_partner(json_object_get(all, "volumes"), loss);
         for (size_t i = 0; i < json_array_size(names); i++)
-                dry_run_say(run,
-                            "The partner of volume %s could no longer take over, until another machine replaces it",
-                            json_item(names, i));
+                dry_run_say(run, MIRROR_PARTNER_DRAINED, json_item(names, i));
 }
 
 int dry_run_machines(FleetGroup *group, const char *verb, const char *state, const StringList *ids) {

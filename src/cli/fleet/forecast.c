@@ -10,6 +10,7 @@
 #include "client/fleet/images.h"
 #include "client/fleet/names.h"
 #include "client/fleet/same-data.h"
+#include "client/fleet/volumes.h"
 
 static void write_machine(const Cell *cell) {
         cell_put(cell, *json_as_text(cell->value) ? fleet_machine_label(json_as_text(cell->value)).text : "-");
@@ -110,6 +111,15 @@ static int add_lost_data(FleetGroup *group, json_t *losses) {
                         (void)json_object_set(loss, "volumes", found);
         }
         return code;
+}
+
+static void add_drained_partners(FleetGroup *group, json_t *loss) {
+        json_auto_t *all = NULL, *names = NULL;
+
+        (void)fleet_client_get_volumes(&group->client, &all, NULL); /* an older daemon has no volumes */
+        names = mirror_loss_list_without_partner(json_object_get(all, "volumes"), loss);
+        if (json_array_size(names) > 0)
+                (void)json_object_set(loss, "partnersDrained", names);
 }
 
 /* The images of no registry that would have fewer than two holders, of which a lost machine is one. */
@@ -272,6 +282,8 @@ static void print_losses(const FleetGroup *group, json_t *losses, const json_t *
                 print_lost_data(json_object_get(loss, "volumes"));
                 json_array_foreach(json_object_get(loss, "mirrorsAlone"), j, id)
                         printf("The mirror of volume %s would be alone\n", json_as_text(id));
+                json_array_foreach(json_object_get(loss, "partnersDrained"), j, id)
+                        printf(MIRROR_PARTNER_DRAINED "\n", json_as_text(id));
                 print_lost_images(json_object_get(loss, "images"), "be lost: no registry and no other machine has it");
         print_lost_images(json_object_get(loss, "pinnedImages"), "have to come from its registry: no other machine has it");
                 print_costs(json_object_get(loss, "applications"));
@@ -317,12 +329,14 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
         code = drains ? 0 : add_lost_data(group, losses) ?: add_lost_images(group, losses);
         if (code != 0)
                 return code;
-        if (!drains) {
+        if (drains) {
+                add_drained_partners(group, json_array_get(losses, 0));
+        } else {
                 machines = majority_list_machines(group, &unknown);
                 result = add_majority(machines, losses) ? CLI_FAILED : CLI_OK;
-                free(answer.body);
-                answer.body = json_dumps(answer.json, JSON_COMPACT);
         }
+        free(answer.body);
+        answer.body = json_dumps(answer.json, JSON_COMPACT);
         if (as_json)
                 fleet_print_answer(&answer);
         else
