@@ -113,13 +113,24 @@ static int add_lost_data(FleetGroup *group, json_t *losses) {
         return code;
 }
 
-static void add_drained_partners(FleetGroup *group, json_t *loss) {
-        json_auto_t *all = NULL, *names = NULL;
+static json_t *first_loss(const json_t *answer) {
+        return json_array_get(json_object_get(answer, "losses"), 0);
+}
+
+/* The parsed answer has names in its sentences. The JSON of a drain has IDs there, so it is made from the daemon's text. */
+static int add_drained_partners(FleetGroup *group, JsonAnswer *answer) {
+        json_auto_t *all = NULL, *names = NULL, *sent = NULL;
 
         (void)fleet_client_get_volumes(&group->client, &all, NULL); /* an older daemon has no volumes */
-        names = mirror_loss_list_without_partner(json_object_get(all, "volumes"), loss);
-        if (json_array_size(names) > 0)
-                (void)json_object_set(loss, "partnersDrained", names);
+        names = mirror_loss_list_without_partner(json_object_get(all, "volumes"), first_loss(answer->json));
+        if (json_array_size(names) == 0)
+                return 0;
+        sent = json_loads(answer->body, 0, NULL);
+        if (json_object_set(first_loss(answer->json), "partnersDrained", names) < 0 || json_object_set(first_loss(sent), "partnersDrained", names) < 0)
+                return fleet_check(group, -ENOMEM);
+        free(answer->body);
+        answer->body = json_dumps(sent, JSON_COMPACT);
+        return answer->body ? 0 : fleet_check(group, -ENOMEM);
 }
 
 /* The images of no registry that would have fewer than two holders, of which a lost machine is one. */
@@ -326,17 +337,15 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
                 return code;
         losses = json_object_get(answer.json, "losses");
         drains = str_equals(call->arguments.items[0], "drain");
-        code = drains ? 0 : add_lost_data(group, losses) ?: add_lost_images(group, losses);
+        code = drains ? add_drained_partners(group, &answer) : add_lost_data(group, losses) ?: add_lost_images(group, losses);
         if (code != 0)
                 return code;
-        if (drains) {
-                add_drained_partners(group, json_array_get(losses, 0));
-        } else {
+        if (!drains) {
                 machines = majority_list_machines(group, &unknown);
                 result = add_majority(machines, losses) ? CLI_FAILED : CLI_OK;
+                free(answer.body);
+                answer.body = json_dumps(answer.json, JSON_COMPACT);
         }
-        free(answer.body);
-        answer.body = json_dumps(answer.json, JSON_COMPACT);
         if (as_json)
                 fleet_print_answer(&answer);
         else
