@@ -41,6 +41,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "full: repeats another test with more seeds, larger sizes or an older release")
     config.addinivalue_line("markers", "variant: one more case of a feature, which guards neither data, access, exit codes nor the status in a new way")
+    config.addinivalue_line("markers", "busy: this file keeps a core busy even while it waits, so fewer others run beside it")
     config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
 
 

@@ -14,9 +14,10 @@ from .report import Report
 STOCK = BUILDS / "stock"
 # tests/integration/sanitizers.py has the reason for intercept_tls_get_addr.
 SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1:intercept_tls_get_addr=0", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
-# Integration tests mostly wait, so several files run at once. But a file that boots machines keeps a core busy for long spans. With more files
-# at once nothing is gained, and each gets so little of the processor that a daemon's time limit runs out.
-WORKERS = min(3 * CORES, 8)
+# Integration tests mostly wait, so several files run at once. A file that boots machines uses about a third of a core. With more files at once
+# nothing is gained, and each gets so little of the processor that a daemon's time limit runs out. See also pytest_seats.py.
+SEATS_OF_A_CORE = 3
+WORKERS = min(SEATS_OF_A_CORE * CORES, 8)
 EVENT = "check-event "  # see pytest_events.py
 
 
@@ -130,7 +131,7 @@ def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers
                 report.fail(event["test"], event["text"], f"{repeat} {shlex.quote(event['repeat'])}")
             return True
 
-        side_by_side = ["--numprocesses", str(workers), "--dist", "loadgroup"] if workers > 1 else []
+        side_by_side = ["--numprocesses", str(workers), "--dist", "loadgroup", "-p", "checks.pytest_seats"] if workers > 1 else []
         code, output = run([*command, "-p", "checks.pytest_events", "-qq", "--no-summary", f"--basetemp={folder}", *side_by_side,
                             f"--junitxml={logs}.xml", *arguments],
                            {**env, "PYTHONPATH": str(ROOT / "tools")}, take, workers)

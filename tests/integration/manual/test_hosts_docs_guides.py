@@ -18,7 +18,8 @@ from rehearsal import rehearsal
 from year import parse_year
 
 PROGRAMS = ("restic", "rclone", "ufw")
-pytestmark = [*needs_sshd, needs_pebble, pytest.mark.skipif(not all(map(shutil.which, PROGRAMS)), reason=f"needs {', '.join(PROGRAMS)}")]
+pytestmark = [*needs_sshd, needs_pebble, pytest.mark.skipif(not all(map(shutil.which, PROGRAMS)), reason=f"needs {', '.join(PROGRAMS)}"),
+              pytest.mark.busy]
 
 
 def rehearse(folder: Path, guide: str, steps: str) -> None:

@@ -15,7 +15,7 @@ sys.path.append(str(ROOT / "tests/soak"))
 
 from disks import Disk
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.busy]
 second_cluster = pytest.mark.xdist_group("postgres-deploys")  # these tests mostly wait, and run beside the others
 
 SECONDS = 180

@@ -179,17 +179,58 @@ def test_dear():  # nobody waits for the grandchild
 """
 
 
+def run_own_files(folder, monkeypatch, workers):
+    (folder / "build/meson-logs").mkdir(parents=True)
+    monkeypatch.setattr(Build, "folder", folder / "build")
+    for name in [name for name in os.environ if name.startswith("PYTEST_")]:
+        monkeypatch.delenv(name)
+    report = Report()
+    suites.run_pytest(report, "own files", Build("own", "", ()), str(folder), f"--rootdir={folder}", workers=workers)
+    return report
+
+
 def test_file_is_charged_for_all_that_it_starts(tmp_path, monkeypatch, capsys):
     with cpu.counting() as used:
         if not used():
             pytest.skip("the kernel refuses perf_event_open()")
-    (tmp_path / "build/meson-logs").mkdir(parents=True)
     (tmp_path / "test_cheap.py").write_text("def test_cheap(): pass\n")
     (tmp_path / "test_dear.py").write_text(DEAR)
-    monkeypatch.setattr(Build, "folder", tmp_path / "build")
-    for name in [name for name in os.environ if name.startswith("PYTEST_")]:
-        monkeypatch.delenv(name)
-    report = Report()
-    suites.run_pytest(report, "two files", Build("own", "", ()), str(tmp_path), f"--rootdir={tmp_path}", workers=1)
+    report = run_own_files(tmp_path, monkeypatch, workers=1)
     assert report.finish() == 0 and report.cpu["test_cheap.py"] < 0.25 < report.cpu["test_dear.py"]
     assert [line.split()[-1] for line in capsys.readouterr().out.splitlines()[-4:-2]] == ["test_dear.py", "test_cheap.py"]
+
+
+SEATED = """import pathlib, time, pytest
+pytestmark = [{marks}]
+def test_seated():
+    log = pathlib.Path(__file__).with_name("log")
+    with log.open("a", buffering=1) as file:
+        file.write(f"{{__name__}}\\n")
+        for _ in range({tenths}):
+            if len(set(log.read_text().split())) == 3:
+                break
+            time.sleep(0.1)
+        file.write(f"{{__name__}}\\n")
+"""
+
+
+def order_on_one_core(folder, monkeypatch, busy, tenths):
+    """Three files note when they begin and end. Each stays until all have begun, or for so many tenths of a second."""
+    for name in "abc":
+        (folder / f"test_{name}.py").write_text(SEATED.format(marks="pytest.mark.busy" if name in busy else "", tenths=tenths))
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, [min(cores)])
+    try:
+        assert run_own_files(folder, monkeypatch, workers=3).finish() == 0
+    finally:
+        os.sched_setaffinity(0, cores)
+    return "".join(name.removeprefix("test_") for name in (folder / "log").read_text().split())
+
+
+def test_three_files_share_a_core(tmp_path, monkeypatch):
+    assert sorted(order_on_one_core(tmp_path, monkeypatch, busy="", tenths=600)[:3]) == ["a", "b", "c"]
+
+
+def test_a_busy_file_has_a_core_to_itself(tmp_path, monkeypatch):
+    before, _, after = order_on_one_core(tmp_path, monkeypatch, busy="b", tenths=20).partition("bb")  # a span in which no other may begin
+    assert sorted(before + after) == ["a", "a", "c", "c"] and not set(before) & set(after)
