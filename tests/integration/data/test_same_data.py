@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need 
 # The instance whose machine has /srv/gate/lead holds the role primary, and the file "sick" there fails the health check.
 ROLES = {"primary": "http://localhost:80/lead", "whole": {"check": "http://localhost:80/whole", "status_only": True}}
 DB = service("httpd -h /gate", scale=3, volumes=["/rows", "/srv/gate:/gate:ro"],
-             healthcheck={"test": ["CMD", "test", "!", "-e", "/gate/sick"], "interval": "200ms", "retries": 1},
+             healthcheck={"test": ["CMD", "test", "!", "-e", "/gate/sick"], "interval": "1s", "retries": 1},
              **{"x-faering": {"same_data": True, "apart": True, "roles": ROLES, "shared": ["/srv/gate"], "machines": ["m2", "m3", "m4", "m5"]}})
 
 

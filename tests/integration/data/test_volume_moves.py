@@ -20,7 +20,7 @@ WRITER = """trap 'while [ -e /gate/hold ]; do sleep 0.05; done; exit 0' TERM
 while :; do read row </proc/sys/kernel/random/uuid; echo $row >>/rows/log && echo $row >>/gate/written; sleep 0.05; done"""
 DB = {"image": "bb", "command": ["sh", "-c", WRITER.replace("$", "$$")], "volumes": ["rows:/rows", "files:/files", "/srv/gate:/gate"],
       "stop_grace_period": "60s", "x-faering": {"shared": ["/srv/gate"]},
-      "healthcheck": {"test": ["CMD", "test", "!", "-e", "/gate/sick"], "interval": "200ms", "retries": 1}}
+      "healthcheck": {"test": ["CMD", "test", "!", "-e", "/gate/sick"], "interval": "1s", "retries": 1}}
 VOLUMES = "/var/lib/faering/containers/volumes"
 
 
