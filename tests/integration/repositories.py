@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from fleets import wait_for
 from machines import Machines
+from quick_repositories import repository_script
 from stock import STOCK
 from stores import ROOT
 
@@ -95,8 +96,9 @@ class Site:
 
 
 @contextlib.contextmanager
-def saving(machines: Machines, server: str, debian: int, *options: str) -> Iterator[Site]:
-    """`debian` is 13 for that release's restic, and else this computer's is used. The first run has ended."""
+def saving(machines: Machines, server: str, debian: int, *options: str, is_new: bool = False) -> Iterator[Site]:
+    """`debian` is 13 for that release's restic, and else this computer's is used. The first run has ended.
+    The server "rest" has a repository already, unless `is_new`. On the others, the cluster creates one."""
     site, rclone = Site(machines, server), shutil.which("rclone")
     if "rclone" in SERVERS[server][0]:
         assert rclone, "tools/install-packages full installs rclone"
@@ -108,6 +110,8 @@ def saving(machines: Machines, server: str, debian: int, *options: str) -> Itera
     machines.write("m1", "/usr/sbin/restic", '#!/bin/sh\ntest ! -e /root/wrapper || . /root/wrapper\nexec /root/restic "$@"\n')
     machines.write("m1", "/root/offsite.env", f"{SERVERS[server][1]}\nRESTIC_PASSWORD={PASSWORD}\n")
     site.sh(f"chmod +x /usr/sbin/restic; mkdir -p {STORE}; echo open sesame >phrase")
+    if server == "rest" and not is_new:
+        site.sh(repository_script(FILES, PASSWORD))
     site.start_server()
     try:
         site.offsite("set", "offsite.env", "--passphrase-file", "phrase", *options)

@@ -11,6 +11,7 @@ from applications import Application, prepare, service
 from host_machines import HostMachines, form_cluster
 from hosts import Hosts, needs_hosts, run, wait_until
 from public_registry import OTHER_ARCHITECTURE, PublicRegistry
+from quick_repositories import repository_script
 from released_build import LAST_RELEASE, build_release
 from scripted_registry import ARCHITECTURE
 from stores import BUILD
@@ -86,6 +87,7 @@ def small_disks(machines: HostMachines, *names: str) -> Iterator[None]:
 
 def set_off_site(machines: HostMachines, name: str) -> None:
     machines.write("m1", "/root/offsite.env", f"RESTIC_REPOSITORY=/mnt/offsite/{name}\nRESTIC_PASSWORD=for a test\n")
+    machines.sh("m1", repository_script(f"/mnt/offsite/{name}", "for a test"))
     machines.sh("m1", "echo also for a test | faering offsite set /root/offsite.env --passphrase-file /dev/stdin")
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 from pages import Command, HostsReader, Reader
+from quick_repositories import replace_key
 from released_build import LAST_RELEASE, build_release
 from stores import ROOT
 
@@ -79,9 +80,10 @@ class Survivor(HostsReader):
     """The old machines die when the page turns to a new one."""
 
     def type(self, command: Command) -> None:
-        for host in self.hosts.hosts[:2] if command.machine == "m3" else ():
-            if host.leader:
+        if command.machine == "m3" and self.hosts[0].leader:
+            for host in self.hosts.hosts[:2]:
                 host.pull_plug()
+            replace_key(self.hosts.binds["/mnt/offsite"] / "shop", PASSWORD)
         if "offsite run --yes" in command.text:
             assert problems(self.hosts[2]) == ["Off-site saving is paused, because this cluster was restored."]
         if "offsite restore" in command.text and command.machine == "m3":

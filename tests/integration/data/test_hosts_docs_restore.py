@@ -14,13 +14,15 @@ from pathlib import Path
 import pytest
 from hosts import Host, Hosts, wait_until
 from pages import HostsReader
+from quick_repositories import repository_script
 from released_build import LAST_RELEASE, boot_build, build_release
 from setups import HOME, Terminal, needs_ssh, prepare_computer
 
 pytestmark = [*needs_ssh, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
 
 PASSPHRASE = "open sesame"
-SETTINGS = "RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD=use-a-long-random-password\n"
+PASSWORD = "use-a-long-random-password"
+SETTINGS = f"RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD={PASSWORD}\n"
 ALL = "faering offsite restore --all --env-file offsite.env"
 HARD_SETUP = "./setup --restore offsite.env root@m7 root@m8"
 # It comes before the real program in the search path, and waits while /srv/hold has one of its arguments.
@@ -178,6 +180,7 @@ def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         site.deploy("asleep", {"main": with_data()})
         site.copy_all()
         site.old.write("/root/offsite.env", SETTINGS)
+        site.old.sh(repository_script("/mnt/offsite/shop", PASSWORD))
         site.old.sh(f"faering app stop asleep; echo {PASSPHRASE} | faering offsite set /root/offsite.env --passphrase-file /dev/stdin; faering offsite run")
         yield site
         print(site.terminal.transcript)

@@ -7,7 +7,8 @@ import pytest
 from applications import Application, mark_as_preview, prepare, service
 from fleets import wait_for
 from machines import Machines, needs_root
-from repositories import PASSWORD, PORT, STORE, put, stock_folder
+from quick_repositories import repository_script
+from repositories import FILES, PASSWORD, PORT, STORE, put, stock_folder
 
 UNIT = "[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume=/srv/notes\nCopyEvery=1d\nCopyTo={}\n"
 
@@ -24,6 +25,7 @@ def volume(machines: Machines, asked: str) -> dict:
 def save_notes(machines: Machines, home: str, holder: str, heir: str) -> None:
     """The heir serves the repository, which gets a copy with the note "first"."""
     put(machines, heir, stock_folder() / "restic-rest-server", "/root/server")
+    machines.sh(heir, repository_script(FILES, PASSWORD))
     machines.sh(heir, f"setsid /root/server --path {STORE} --listen :{PORT} --no-auth >/root/server.log 2>&1 </dev/null &")
     machines.write(heir, "/root/offsite.env", f"RESTIC_REPOSITORY=rest:http://{machines.address(heir)}:{PORT}/shop\nRESTIC_PASSWORD={PASSWORD}\n")
     machines.write(home, "/root/notes.service", UNIT.format(holder))

@@ -19,7 +19,7 @@ def site_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         machines.write("m1", "/root/notes.service", f"[Service]\nExecStart=/bin/sleep 1d\n[X-Fleet]\nVolume={NOTES}\nCopyEvery=1d\n")
         machines.sh("m1", f"mkdir -p {NOTES}; echo first >{NOTES}/note; faering fleet start /root/notes.service")
         wait_for("a copy is made", lambda: "schedule" in machines.sh("m1", f"faering volume copies {NOTES}"))
-        with saving(machines, "rest", 13) as site:
+        with saving(machines, "rest", 13, is_new=True) as site:
             site.sh(f"{REPACK}; rmdir {FILES}/locks; touch {FILES}/locks")  # nobody can take a lock now
             yield site
 

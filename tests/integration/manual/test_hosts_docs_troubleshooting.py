@@ -7,6 +7,7 @@ from host_machines import form_cluster
 from hosts import Hosts, needs_hosts, run, wait_until
 from pages import HostsReader
 from pebble import Pebble, needs_pebble
+from quick_repositories import repository_script
 
 pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order, pytest.mark.variant]
 
@@ -73,6 +74,7 @@ def test_permission_denied(reader: HostsReader, shop: Application) -> None:
 def test_a_full_disk_and_a_lost_repository(reader: HostsReader) -> None:
     host = reader.hosts[0]
     host.write("/root/offsite.env", "RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD=only-for-this-test\n", 0o600)
+    host.sh(repository_script("/mnt/offsite/shop", "only-for-this-test"))
     host.write("/root/passphrase", "correct horse\n", 0o600)
     host.sh("FAERING_BACKUP_PASSPHRASE_FILE=/root/passphrase faering offsite set /root/offsite.env; faering offsite run")
     host.sh("mv /mnt/offsite /mnt/away; fallocate -l 450M /var/lib/faering/filler")

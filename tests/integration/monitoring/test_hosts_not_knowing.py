@@ -9,6 +9,7 @@ from fleets import wait_for
 from host_clusters import invitation
 from host_units import SLEEPER, publish_site, start_service
 from hosts import Host, Hosts, needs_hosts
+from quick_repositories import repository_script
 from statuses import problem_texts
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
@@ -31,6 +32,7 @@ def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
         hosts[1].ok("faering", "cluster", *invitation(host, "--worker"))
         publish_site(host, "shop", 8000)
         host.write("/root/offsite.env", "RESTIC_REPOSITORY=/srv/offsite\nRESTIC_PASSWORD=secret\n")
+        host.sh(repository_script("/srv/offsite", "secret"))
         host.write("/etc/faering/backup.env", "FAERING_BACKUP_DIRECTORY=/srv\nFAERING_BACKUP_PASSPHRASE_FILE=/root/phrase\n")
         host.sh("echo open sesame >/root/phrase; systemctl enable --now faering-backup.timer; systemctl start faering-backup")
         host.sh("faering offsite set /root/offsite.env --passphrase-file /root/phrase; faering offsite run")

@@ -11,6 +11,7 @@ from fleets import wait_for
 from host_clusters import invitation, roles
 from host_units import SLEEPER, start_service
 from hosts import Host, Hosts, needs_hosts
+from quick_repositories import repository_script
 from statuses import problem_texts
 
 pytestmark = [needs_hosts, pytest.mark.in_order]
@@ -157,6 +158,7 @@ def saver_fixture(hosts: Hosts) -> Host:
         host.sh(f"faering machine remove --yes {other.name}")
         other.pull_plug()
     host.write("/root/offsite.env", "RESTIC_REPOSITORY=/srv/offsite/repository\nRESTIC_PASSWORD=secret\n")
+    host.sh(repository_script("/srv/offsite/repository", "secret"))
     give_clock(host, "faering-offsite.service")
     host.sh("faering offsite set /root/offsite.env --passphrase-file /root/phrase --every 12min --image 127.0.0.1:9/restic; faering offsite run")
     return host
